@@ -182,7 +182,7 @@ bool stream_member_is_idle(const struct stream_member *member)
 {
 	return !member ||
 		(is_running(member) && replica_journal_is_idle(member->files) &&
-			!delivery_has_consumers(member->readers.delivery));
+			!stream_replica_awaits_memory(member->replica) && !delivery_has_consumers(member->readers.delivery));
 }
 
 bool stream_member_is_ready(const struct stream_member *member)

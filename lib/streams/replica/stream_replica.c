@@ -572,6 +572,14 @@ msec stream_replica_deadline(const struct stream_replica *replica)
 	return msec_min(due, msec_min(stream_fetch_deadline(replica), stream_repair_deadline(replica)));
 }
 
+bool stream_replica_awaits_memory(const struct stream_replica *replica)
+{
+	LIST_EACH_OF (const struct record_fetch, fetch, link, &replica->fetches)
+		if (fetch->claim.wanted > 0)
+			return true;
+	return replica->comparison.claim.wanted > 0;
+}
+
 void stream_replica_on_fact(struct stream_replica *replica, msec now, const struct group_fact *fact)
 {
 	struct stream_query query;

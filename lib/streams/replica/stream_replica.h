@@ -37,6 +37,8 @@ void stream_replica_free(struct stream_replica *replica);
 /* Call it after any input to the group or the disk. The group may need a turn afterwards. wall: this host's clock. */
 void stream_replica_turn(struct stream_replica *replica, msec now, msec wall);
 msec stream_replica_deadline(const struct stream_replica *replica);
+/* Whether it waits for memory. Any other user of the account can then change its deadline. */
+bool stream_replica_awaits_memory(const struct stream_replica *replica);
 void stream_replica_on_fact(struct stream_replica *replica, msec now, const struct group_fact *fact); /* every one; borrowed */
 
 /* ---- for consumers ---- */

@@ -127,6 +127,25 @@ void stream_cluster_on_fact(struct stream_cluster *stream, size_t place, struct 
 	}
 }
 
+static uint64_t no_bytes(void)
+{
+	return 0;
+}
+
+/* The daemon lets a replica sleep until its deadline, unless it waits for memory that another store may release. */
+static void check_sleep(const struct stream_cluster *stream, size_t place)
+{
+	const struct stream_replica *replica = stream->disks.host[place].replica;
+	struct memory_account *account = node_memory_account(stream->cluster.sim->node[place].node);
+	msec due = stream_replica_deadline(replica);
+
+	if (!stream->gauge || stream_replica_awaits_memory(replica))
+		return;
+	memory_account_set_gauge(account, no_bytes);
+	ASSERT(stream_replica_deadline(replica) == due);
+	memory_account_set_gauge(account, stream->gauge);
+}
+
 void stream_cluster_turn(struct stream_cluster *stream, size_t place)
 {
 	struct sim *sim = stream->cluster.sim;
@@ -134,6 +153,7 @@ void stream_cluster_turn(struct stream_cluster *stream, size_t place)
 	stream_replica_turn(stream->disks.host[place].replica, sim->now, SIM_WALL_ZERO + sim->now);
 	stream_readers_turn(&stream->readers[place], sim->now);
 	stream_readers_check(&stream->readers[place]);
+	check_sleep(stream, place);
 	node_group_turn(sim->node[place].node, sim->now, &stream->cluster.group);
 }
 

@@ -10,7 +10,9 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "core/base/text.h"
 #include "mesh/discovery/group_name.h"
+#include "mesh/discovery/pool_note.h"
 #include "node/node_card.h"
 #include "node/node_internal.h"
 #include "core/wire/cbor.h"
@@ -101,18 +103,20 @@ static struct id origin_note(const struct id *subject)
 	return id_derive(subject, bytes_of_text("origin"));
 }
 
-/* The text is "d" (disk) or "m" (memory), and the time in hexadecimal. */
+/* The text is "d" (disk) or "m" (memory), and the time in hexadecimal. A placed store adds "/" and its generation. */
 void known_publish_origin(struct node *node, msec now, const struct id *subject, struct known_origin origin)
 {
 	struct id note = origin_note(subject);
-	char text[2 * sizeof origin.created + 2];
+	char text[sizeof "d0123456789abcdef/18446744073709551615"];
+	int size = snprintf(text, sizeof text, "%c%" PRIx64, origin.is_on_disk ? 'd' : 'm', origin.created);
 
-	snprintf(text, sizeof text, "%c%" PRIx64, origin.is_on_disk ? 'd' : 'm', origin.created);
-	node_note_set(node, now, &note, origin.created != 0 ? text : NULL);
+	if (origin.generation != 0)
+		snprintf(text + size, sizeof text - (size_t)size, "/%" PRIu64, origin.generation);
+	node_note_set(node, now, &note, origin.created != 0 || origin.generation != 0 ? text : NULL);
 	card_set_rank(announce_card(node->announce), &note, RANK_OF_ORIGIN);
 }
 
-static struct known_origin origin_of(const struct card *card, const struct id *subject)
+struct known_origin known_origin_of(const struct card *card, const struct id *subject)
 {
 	struct id note = origin_note(subject);
 	const char *text = card_name(card, &note);
@@ -122,6 +126,8 @@ static struct known_origin origin_of(const struct card *card, const struct id *s
 
 	for (size_t i = 1; text && text[0] && (digit = memchr(digits, text[i], sizeof digits - 1)) != NULL; i++)
 		origin.created = origin.created << 4 | (uint64_t)(digit - digits);
+	if (text && strchr(text, '/'))
+		(void)text_number(bytes_of_text(strchr(text, '/') + 1), UINT64_MAX, &origin.generation);
 	return origin;
 }
 
@@ -225,6 +231,10 @@ static void observe(struct known_stores *known, const struct id *id, struct list
 			replace_daemons(known, card);
 		store = add(known, id, bytes_of_text(listing.name));
 		store->kind = listing.kind;
+	} else if (store->dismissed == KNOWN_DESTROYED && (listing.origin.generation != 0 || listing.origin.created == 0)) {
+		return;
+	} else if (store->dismissed == KNOWN_DESTROYED) {
+		store->dismissed = 0; /* it is not a placed store, so the note was false */
 	} else if (store->fate == FATE_DISMISSED && card->version.start == store->version.start &&
 		card->version.update <= store->version.update) {
 		return; /* its node is dead, but not suspected yet */
@@ -251,9 +261,9 @@ static void observe_group(struct known_stores *known, const struct card *card, c
 	const char *listed = card_name(card, group);
 
 	id_format_short(group, unnamed + strlen(UNNAMED));
-	if (!listed || !bytes_equal(group_name_read(listed).kind, bytes_of_text("locks")))
+	if (!listed || !group_name_is_internal(listed))
 		observe(known, group,
-			(struct listing_of){card, KNOWN_STORE, listed ? listed : unnamed, origin_of(card, group)});
+			(struct listing_of){card, KNOWN_STORE, listed ? listed : unnamed, known_origin_of(card, group)});
 }
 
 static void observe_node(struct known_stores *known, const struct card *card)
@@ -274,7 +284,7 @@ static void observe_node(struct known_stores *known, const struct card *card)
 		if (!card_name(card, &note)) /* a replica that is stopping may list its stream without the group */
 			observe(known, &key,
 				(struct listing_of){card, KNOWN_PRODUCER, name ? name : id,
-					origin_of(card, &card->streams.id[i])});
+					known_origin_of(card, &card->streams.id[i])});
 	}
 }
 
@@ -314,6 +324,20 @@ static void judge_absence(struct known_stores *known, msec wall, const struct ca
 	}
 }
 
+static void dismiss_destroyed(struct known_stores *known, msec wall, const char *note)
+{
+	for (size_t i = 0; note && i < known->stores.count; i++) {
+		struct seen_store *store = known->stores.slot[i].value;
+
+		if (store->kind != KNOWN_STORE || store->dismissed == KNOWN_DESTROYED ||
+			!pool_note_names_destroyed(note, &known->stores.slot[i].key))
+			continue;
+		store->version.update = store->dismissed = KNOWN_DESTROYED;
+		store->origin = store->rival_revision = store->lost_up_to = 0;
+		set_fate(known, store, FATE_DISMISSED, wall);
+	}
+}
+
 static void forget_absent(struct known_stores *known, msec wall, msec age_min, bool spares_missing)
 {
 	for (size_t i = known->stores.count; i-- > 0;) {
@@ -347,6 +371,8 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	make_room(known, wall, false);
 	CATALOG_EACH (peer, catalog)
 		observe_node(known, &peer->entry->card);
+	CATALOG_EACH (peer, catalog)
+		dismiss_destroyed(known, wall, pool_note_destroyed(&peer->entry->card));
 	TABLE_EACH (struct seen_store, store, &known->stores) {
 		if (store->rival_revision == known->revision && store->origin_revision != known->revision) {
 			store->is_durable = true;

@@ -6,6 +6,8 @@
  * listed, the data was replaced. Without such notes, the identities of the nodes that listed a store are compared.
  * A store was rolled back if its sole voter starts below an index that was posted as committed (own_replicas.h).
  *
+ * A store that a daemon names as destroyed (discovery/pool_note.h) stays dismissed, even if a host returns with an old copy.
+ *
  * There are two stored forms. Version 0.4 knows only the first, which has only the stores.
  *
  *      [1, network fingerprint, [[id, listed name, absent since]...]]
@@ -25,6 +27,7 @@
 #define KNOWN_STORES_SPAN ((msec)35 * 24 * 3600000) /* msec for which a clean departure is remembered; covers monthly backups */
 #define KNOWN_STORES_SIZE_MAX (2u << 20) /* bytes of a stored form */
 #define KNOWN_STORES_FORMATS 2
+#define KNOWN_DESTROYED ((uint64_t)INT64_MAX) /* as the time of a dismissal: the pool has destroyed the store */
 #define KNOWN_WAITS_SIZE 256 /* bytes */
 
 struct node;
@@ -72,10 +75,13 @@ bool node_knows_running_spool(const struct node *node, msec now); /* of a produc
 struct known_origin {
 	uint64_t created; /* msec since 1970; 0: there is no data yet */
 	bool is_on_disk;
+	uint64_t generation; /* of a placed store; 0: none */
 };
 
 /* subject: a group or a stream that the node lists. */
 void known_publish_origin(struct node *node, msec now, const struct id *subject, struct known_origin origin);
+
+struct known_origin known_origin_of(const struct card *card, const struct id *subject);
 
 bool known_is_daemon(const struct card *card);
 bool known_is_permanent(const struct card *card); /* a daemon that serves something; the far end of a tunnel does not */

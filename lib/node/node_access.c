@@ -41,3 +41,11 @@ void node_update_policy_wait(const struct node *node, const struct policy_answer
 			policy_wait_skip(wait, i);
 	}
 }
+
+bool node_member_may_serve(const struct node *node, const struct id *group, const struct id *peer,
+	const struct access_target *target)
+{
+	if (id_equal(peer, &node->catalog.self))
+		return access_may(node->options.access, ACCESS_SERVE, target);
+	return permit_member_may_serve(node->groups, group, peer, target);
+}

@@ -17,4 +17,8 @@ void node_set_stored_policy(struct node *node, size_t ca, uint64_t version);
 /* Updates the wait from the node's bootstrap peers. answer: the hello of a node that has just arrived, or NULL. */
 void node_update_policy_wait(const struct node *node, const struct policy_answer *answer, struct policy_wait *wait);
 
+/* Whether this node, or a connected member of one of its groups, may serve the target. */
+bool node_member_may_serve(const struct node *node, const struct id *group, const struct id *peer,
+	const struct access_target *target);
+
 #endif

@@ -21,26 +21,43 @@ static const struct group *hosted_at(const struct node *node, size_t n)
 	return id ? groups_find(node->groups, id) : NULL;
 }
 
-void node_gate_review(struct node *node, msec now)
+static unsigned own_level(const struct node *node)
 {
-	struct card *card = announce_card(node->announce);
 	unsigned level = level_latest();
 	const struct group *group;
 
-	node->gate_review = GATE_REVIEWED;
 	for (size_t n = 0; (group = hosted_at(node, n)) != NULL; n++)
 		if (group_gate(group, level) == GATE_CLOSED)
 			level = group_gate_level(group);
+	return level;
+}
+
+static unsigned lower_to_peers(const struct node *node, unsigned level)
+{
+	CATALOG_EACH (peer, &node->catalog)
+		if (!id_equal(&peer->entry->card.peer, &node->catalog.self))
+			level = (unsigned)u64_min(level, level_of(&peer->entry->card));
+	return level;
+}
+
+unsigned node_gate_network_level(const struct node *node)
+{
+	return lower_to_peers(node, own_level(node));
+}
+
+void node_gate_review(struct node *node, msec now)
+{
+	struct card *card = announce_card(node->announce);
+	unsigned level = own_level(node);
+
+	node->gate_review = GATE_REVIEWED;
 	uint64_t skills = (card->skills & ~level_closed_bits(0)) | level_closed_bits(level);
 
 	if (skills != card->skills) {
 		card->skills = skills;
 		announce_changed(node->announce, now);
 	}
-	CATALOG_EACH (peer, &node->catalog)
-		if (!id_equal(&peer->entry->card.peer, &node->catalog.self))
-			level = (unsigned)u64_min(level, level_of(&peer->entry->card));
-	groups_set_network_level(node->groups, level);
+	groups_set_network_level(node->groups, lower_to_peers(node, level));
 }
 
 void node_gate_on_card(struct node *node, msec now, const struct card *card, bool departed)

@@ -5,6 +5,7 @@
  * of a client's link is remembered until the last event of the link, which may come after the client is gone.
  */
 #include "consensus/lineage/lineage_id.h"
+#include "consensus/member/group_role.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "node/node_gate.h"
@@ -148,7 +149,8 @@ static void publish_origin(struct node *node, msec now, const struct id *id)
 		group_hello(group, &hello);
 	msec created = id_is_zero(&hello.lineage) ? 0 : msec_max(lineage_id_created(&hello.lineage), 1);
 
-	known_publish_origin(node, now, id, (struct known_origin){(uint64_t)created, hello.durable});
+	known_publish_origin(node, now, id,
+		(struct known_origin){(uint64_t)created, hello.durable, group ? group_role_generation(group) : 0});
 }
 
 void node_show_group(struct node *node, msec now, const struct id *group, const struct node_group *join)

@@ -5,8 +5,6 @@
 #include "cmd/shared/host/participant.h"
 #include "streams/replica/stream_state.h"
 
-#define STREAM_ATTEMPTS_DEFAULT 5
-
 struct stream_member;
 
 struct stream_member_options {

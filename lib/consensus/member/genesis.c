@@ -392,6 +392,8 @@ static msec settled_at(const struct genesis *genesis)
 
 	if (genesis->missing > 0)
 		at = genesis->started_at + MISSING_MAX * delay;
+	if (genesis->options.is_exact)
+		at = genesis->changed_at;
 	return at > genesis->not_before ? at : genesis->not_before;
 }
 

@@ -52,6 +52,7 @@ struct genesis_options {
 	uint8_t voters_cap;
 	uint8_t copies_min;
 	msec delay;                      /* the candidates have settled when nothing changed for so long */
+	bool is_exact;                   /* no more than `expect` members are eligible, so they need not settle */
 	msec wall_ahead;                 /* as in group.h */
 	uint64_t seed;
 };

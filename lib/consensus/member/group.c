@@ -21,7 +21,7 @@ struct id group_id_of(const struct group_terms *terms, const struct state *state
 	struct id id;
 
 	state->ops->signature(state->self, &signature);
-	cbor_put_array(&text, id_is_zero(&terms->rules) ? 12 : 13);
+	cbor_put_array(&text, (id_is_zero(&terms->rules) ? 12u : 13u) + (terms->generation != 0));
 	cbor_put_text(&text, bytes_of_text("mosaik group 1"));
 	cbor_put_int(&text, timing->heartbeat);
 	cbor_put_int(&text, timing->election_timeout);
@@ -36,6 +36,8 @@ struct id group_id_of(const struct group_terms *terms, const struct state *state
 	cbor_put_bytes(&text, buffer_bytes(&signature));
 	if (!id_is_zero(&terms->rules))
 		cbor_put_id(&text, &terms->rules);
+	if (terms->generation != 0)
+		cbor_put_uint(&text, terms->generation);
 	id = id_keyed(&terms->key, buffer_bytes(&text));
 	buffer_fini(&text);
 	buffer_fini(&signature);
@@ -52,6 +54,7 @@ static void start_genesis(struct group *group)
 		.voters_cap = options->terms.voters_cap > 0 ? options->terms.voters_cap : 5,
 		.copies_min = options->terms.copies_min,
 		.delay = options->terms.timing.election_timeout * 3 / 2,
+		.is_exact = options->terms.generation != 0,
 		.wall_ahead = options->wall_ahead,
 		.seed = rng_next(&group->rng),
 	}, group->now);

@@ -34,6 +34,7 @@ struct group_terms {
 	uint8_t voters_min;
 	uint8_t copies_min;
 	struct id rules;                 /* digest of the ticket rules (tickets/policy.h); zero: none */
+	uint64_t generation;             /* of a placed store, whose founders are exactly `expect` members; 0: it is served */
 };
 
 /* BLAKE3 over key, the terms that matter and the signature of the state. */

@@ -56,6 +56,8 @@ enum error group_prepare(const struct group *group, struct bytes *command, struc
 	struct state_proposer proposer;
 	enum error error;
 
+	if (group->replica.is_final)
+		return ERROR_FROZEN;
 	if (state->ops->prepare == NULL)
 		return OK;
 	proposer = (struct state_proposer){.wall = group->now + group->options.wall_ahead,
@@ -76,7 +78,7 @@ enum error group_prepare_all(const struct group *group, struct bytes *commands, 
 	struct buffer one = {0};
 	enum error error = OK;
 
-	if (group->replica.state.ops->prepare == NULL)
+	if (group->replica.state.ops->prepare == NULL && !group->replica.is_final)
 		return OK;
 	while (error == OK && session_command_next(&rest, &command)) {
 		struct bytes prepared = command;

@@ -20,7 +20,8 @@ struct group_role group_role(const struct group *group)
 		.has_entries = group_has_lineage(group) && raft_last(group->raft) > 0,
 		.is_online = group->online,
 		.is_storing = raft_durable(group->raft) < group->replica.index,
-		.is_frozen = group->replica.frozen};
+		.is_frozen = group->replica.frozen,
+		.is_final = group->replica.is_final};
 
 	role.is_voter = role.has_entries && configuration_has(group_configuration(group, raft_last(group->raft)), &group->self);
 	return role;
@@ -33,6 +34,32 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 	raft_set_preference(group->raft, now, preference);
 	group->hello_version++;
 	group->dirty = true;
+}
+
+bool group_role_is_current_leader(const struct group *group)
+{
+	return group_is_operational(group) && group_may_propose(group) && !group_redirects(group) &&
+		group->replica.term == raft_term(group->raft);
+}
+
+void group_role_finalize(struct group *group, msec now)
+{
+	ASSERT(group->options.terms.generation != 0); /* older versions would ignore the entry */
+	group->now = now;
+	group->dirty = true;
+	if (group_role_is_current_leader(group) && group->replica.index == raft_last(group->raft))
+		group_expire_session(group, REPLICA_FINAL_SESSION, group->replica.position);
+}
+
+const struct configuration *group_role_voters(const struct group *group, struct member *self)
+{
+	*self = group->self;
+	return group_role(group).has_entries ? group_latest_configuration(group) : NULL;
+}
+
+uint64_t group_role_generation(const struct group *group)
+{
+	return group->options.terms.generation;
 }
 
 static bool all_voters_rank_alike(const struct group *group)

@@ -15,6 +15,7 @@ struct group_role {
 	bool is_online;
 	bool is_storing;             /* it has applied entries that its own disk does not have yet */
 	bool is_frozen;              /* the history applies no command, because it may give way (lineage.h) */
+	bool is_final;               /* see group_role_finalize */
 };
 
 struct group_role group_role(const struct group *group);   /* O(1), unlike group_status */
@@ -29,6 +30,17 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 bool group_role_rebalance(struct group *group, msec now);
 /* Adds a condition to that: is_busy must return false. The owner is borrowed for as long as the group takes input. */
 void group_role_set_busy_check(struct group *group, bool (*is_busy)(const void *owner), const void *owner);
+
+/* Whether this member leads, and has applied every entry that an earlier leader has committed. */
+bool group_role_is_current_leader(const struct group *group);
+/*
+ * For such a leader of a placed store: makes every replica refuse all further commands, unless one is applied first.
+ * No fact follows; call it again while group_role shows no effect.
+ */
+void group_role_finalize(struct group *group, msec now);
+/* The configuration at the end of the log, and this member. Borrowed; NULL: it has no entries. */
+const struct configuration *group_role_voters(const struct group *group, struct member *self);
+uint64_t group_role_generation(const struct group *group); /* of its terms */
 
 bool group_role_is_connected(const struct group *group, const struct id *peer);
 

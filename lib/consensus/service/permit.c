@@ -48,6 +48,8 @@ bool permit_allows_request(const struct served *served, const struct client_requ
 {
 	enum access_verb verb;
 
+	if (request->kind == REQUEST_PROPOSE && served->hosted->allows_command)
+		return served->hosted->allows_command(served->link->link.certificate, request->bytes);
 	if (served->may_serve)
 		return true;
 	if (request->kind == REQUEST_QUERY && served->hosted->needs_read && served->hosted->needs_read(request->bytes))
@@ -100,6 +102,17 @@ void permit_set(struct groups *groups, const struct id *group, const struct grou
 	hosted->note_sender = permit->note_sender;
 	hosted->needs_read = permit->needs_read;
 	hosted->needs_work = permit->needs_work;
+	hosted->allows_command = permit->allows_command;
+}
+
+bool permit_member_may_serve(const struct groups *groups, const struct id *group, const struct id *peer,
+	const struct access_target *target)
+{
+	const struct hosted *hosted = id_table_get(&groups->hosted, group);
+	const struct bond *bond = hosted ? id_table_get(&hosted->bonds, peer) : NULL;
+	const struct groups_link *link = bond ? bond->lane[LANE_CONTROL].link : NULL;
+
+	return link && host_may(link->link.certificate, ACCESS_SERVE, target);
 }
 
 bool permit_is_barred(const struct groups *groups, const struct id *group, const struct id *peer)

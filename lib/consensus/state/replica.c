@@ -135,7 +135,7 @@ static void apply_commands(struct replica *replica, const struct log_entry *entr
 		|| out->command.count != entry->head.commands)
 		return;
 	out->has_commands = true;
-	out->refused = replica->frozen || replica->dissolved;
+	out->refused = replica->frozen || replica->dissolved || replica->is_final;
 	if (out->refused)
 		return;
 	out->verdict = sessions_judge(&replica->sessions, entry->head.index, &out->command, &out->results);
@@ -154,9 +154,13 @@ static void apply_expiry(struct replica *replica, const struct log_entry *entry)
 	unsigned level = expiry_level(blob_bytes(entry->payload));
 	struct expiry expiry;
 
+	if (expiry_decode(blob_bytes(entry->payload), &expiry) != OK)
+		return;
 	if (level > 0)
 		raise_level(replica, level);
-	else if (expiry_decode(blob_bytes(entry->payload), &expiry) == OK)
+	else if (expiry.session == REPLICA_FINAL_SESSION)
+		replica->is_final |= expiry.if_idle_since == replica->position;
+	else
 		sessions_expire(&replica->sessions, expiry.session, expiry.if_idle_since);
 }
 

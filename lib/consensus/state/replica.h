@@ -12,6 +12,7 @@
 #define REPLICA_CHECKPOINT_EVERY 4096      /* indexes between two hashes that members compare */
 #define REPLICA_CHECKPOINTS 8              /* how many of these are remembered */
 #define REPLICA_GATE_SESSION UINT64_MAX    /* no such session exists; its expiry opens the gate if_idle_since + 1 */
+#define REPLICA_FINAL_SESSION (UINT64_MAX - 1)   /* its expiry makes the replica final, if if_idle_since is its position */
 
 /* The history to which ours gives way, and its position when that was decided: see lineage.h. */
 struct surrender {
@@ -30,6 +31,7 @@ struct replica {
 	uint64_t frozen_index;           /* if frozen: of that FREEZE, or of the snapshot that contained it */
 	bool frozen;                     /* commands are not carried out */
 	bool dissolved;                  /* for ever */
+	bool is_final;                   /* the store is being destroyed, and refuses all further commands */
 	unsigned level;                  /* the highest open gate; see member/group_gate.h */
 	struct surrender to;             /* if frozen or dissolved */
 	struct checkpoint {
@@ -48,7 +50,7 @@ void replica_clear(struct replica *replica);          /* as before the first ent
 /* What one entry did. */
 struct applied {
 	bool has_commands;               /* a well-formed COMMANDS entry: the next three are set */
-	bool refused;                    /* frozen: nothing was carried out, and the session does not know of the entry */
+	bool refused;                    /* frozen or final: nothing was carried out, and the session does not know of the entry */
 	enum session_verdict verdict;
 	struct session_command command;  /* borrowed from the entry */
 	struct bytes results;            /* NEW, REPEATED: a CBOR sequence of byte strings; valid until the next entry */

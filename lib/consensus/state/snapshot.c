@@ -21,6 +21,7 @@
 #include <string.h>
 
 #define NEAR_EDGE (16u << 10)
+#define HEAD_FIELDS 5   /* a final replica has one more */
 
 struct place {
 	size_t prefix;           /* bytes of the prefix before it */
@@ -48,12 +49,14 @@ static void put_head(const struct replica *replica, struct buffer *out)
 	struct buffer signature = {0}, head = {0};
 
 	replica->state.ops->signature(replica->state.self, &signature);
-	cbor_put_array(&head, 5);
+	cbor_put_array(&head, HEAD_FIELDS + replica->is_final);
 	cbor_put_uint(&head, SNAPSHOT_VERSION + replica->level);
 	cbor_put_bytes(&head, buffer_bytes(&signature));
 	cbor_put_bool(&head, replica->frozen || replica->dissolved);
 	cbor_put_id(&head, &replica->to.lineage);
 	cbor_put_uint(&head, replica->to.position);
+	if (replica->is_final)
+		cbor_put_bool(&head, true);
 	cbor_put_bytes(out, buffer_bytes(&head));
 	buffer_fini(&signature);
 	buffer_fini(&head);
@@ -228,8 +231,8 @@ enum error snapshot_signature(struct bytes snapshot, struct bytes *out)
 
 	if (head == 0 || length > snapshot.size - head)
 		return ERROR_MALFORMED;
-	cbor_init_array(&in, bytes_of(snapshot.data + head, length), 5);
-	if (cbor_uint_up_to(&in, SNAPSHOT_VERSION + level_latest()) < SNAPSHOT_VERSION)
+	if (cbor_init_list(&in, bytes_of(snapshot.data + head, length), HEAD_FIELDS + 1) < HEAD_FIELDS ||
+		cbor_uint_up_to(&in, SNAPSHOT_VERSION + level_latest()) < SNAPSHOT_VERSION)
 		return ERROR_MALFORMED;
 	signature = cbor_bytes(&in);
 	if (in.failed)
@@ -245,8 +248,8 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	struct cbor in;
 	uint64_t version;
 	bool is_ours, frozen;
+	size_t fields = cbor_init_list(&in, item, HEAD_FIELDS + 1);
 
-	cbor_init_array(&in, item, 5);
 	version = cbor_uint_up_to(&in, SNAPSHOT_VERSION + level_latest());
 	into->state.ops->signature(into->state.self, &signature);
 	is_ours = bytes_equal(cbor_bytes(&in), buffer_bytes(&signature)) && version >= SNAPSHOT_VERSION;
@@ -254,7 +257,8 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	frozen = cbor_bool(&in);
 	to.lineage = cbor_id(&in);
 	to.position = cbor_uint(&in);
-	if (cbor_end(&in) != OK || !is_ours || frozen == id_is_zero(&to.lineage))
+	into->is_final = fields > HEAD_FIELDS && cbor_bool(&in);
+	if (cbor_end(&in) != OK || fields != HEAD_FIELDS + (size_t)into->is_final || !is_ours || frozen == id_is_zero(&to.lineage))
 		return ERROR_MALFORMED;
 	into->level = (unsigned)(version - SNAPSHOT_VERSION);
 	into->frozen = frozen;

@@ -17,7 +17,7 @@
 const char *store_label_word(enum store_label_field field)
 {
 	static const char *const words[STORE_LABEL_FIELDS] = {"kind", "name", "types", "capacity", "lan", "sm-id", "key",
-		"require-ticket"};
+		"require-ticket", "generation"};
 
 	ASSERT(field < STORE_LABEL_FIELDS);
 	return words[field];
@@ -30,6 +30,14 @@ void store_label_set(struct store_label *label, enum store_label_field field, st
 	memset(out, 0, STORE_LABEL_VALUE_SIZE);
 	for (size_t i = 0; i < value.size && i < STORE_LABEL_VALUE_SIZE - 1; i++)
 		out[i] = (char)(value.data[i] < 0x20 || value.data[i] == 0x7f ? '?' : value.data[i]);
+}
+
+uint64_t store_label_generation(const struct store_label *label)
+{
+	uint64_t generation = 0;
+
+	(void)text_number(bytes_of_text(label->value[STORE_LABEL_GENERATION]), UINT64_MAX, &generation);
+	return generation;
 }
 
 bool store_label_same_name(const struct store_label *a, const struct store_label *b)

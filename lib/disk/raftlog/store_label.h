@@ -26,6 +26,7 @@ enum store_label_field {
 	STORE_LABEL_SM_ID,
 	STORE_LABEL_KEY,                 /* "yes" or empty */
 	STORE_LABEL_RULES,               /* the digest of the ticket rules, or empty */
+	STORE_LABEL_GENERATION,          /* of a placed store, in decimal; or empty */
 	STORE_LABEL_FIELDS
 };
 
@@ -33,11 +34,13 @@ struct store_label {
 	char value[STORE_LABEL_FIELDS][STORE_LABEL_VALUE_SIZE];   /* empty: the option was not given */
 };
 
-/* The word that starts the field's line. From STORE_LABEL_TYPES on, it is also the long name of the option. */
+/* The word that starts the field's line. For an option, it is also the long name of the option. */
 const char *store_label_word(enum store_label_field field);
 
 /* Truncates the value if it is too long, and replaces control characters with '?'. */
 void store_label_set(struct store_label *label, enum store_label_field field, struct bytes value);
+
+uint64_t store_label_generation(const struct store_label *label); /* 0: it has none */
 
 /* Returns whether both labels have the same kind and name. */
 bool store_label_same_name(const struct store_label *a, const struct store_label *b);

@@ -3,6 +3,8 @@
  */
 #include "mesh/access/host_certificate.h"
 
+#include <string.h>
+
 #include "core/base/check.h"
 #include "core/wire/cbor.h"
 
@@ -88,7 +90,8 @@ bool host_certificate_verify(const struct crypto *crypto, const struct id *ca, s
 
 bool host_may(const struct host_certificate *certificate, enum access_verb verb, const struct access_target *target)
 {
-	if (!certificate)
+	/* The registry lists little more than the catalog, and a host must reach it to create a store that it may serve. */
+	if (!certificate || (verb == ACCESS_READ && strcmp(target->kind, "pool") == 0))
 		return true;
 	for (size_t i = 0; i < certificate->permission_count; i++)
 		if (permission_grants(certificate->permission[i], verb, target))

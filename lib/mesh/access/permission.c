@@ -20,7 +20,7 @@ static const char *const verbs[] = {[ACCESS_READ] = "read",
 	[ACCESS_WORK] = "work",
 	[ACCESS_SERVE] = "serve",
 	[ACCESS_PEEK] = "peek"};
-static const char *const kinds[] = {"*", "stream", "group", "locks", "map", "vec", "set", "cell", "once", "pqueue"};
+static const char *const kinds[] = {"*", "stream", "group", "locks", "pool", "map", "vec", "set", "cell", "once", "pqueue"};
 
 static bool find_word(struct bytes text, const char *const *words, size_t count, size_t *index)
 {
@@ -70,6 +70,8 @@ static const char *parse_name(struct bytes name, struct permission *out)
 			return "* may only end the name";
 	if (text_is(out->kind, "locks") && !text_is(name, "all") && !text_is(name, "*"))
 		return "all locks share one name, locks/all";
+	if (text_is(out->kind, "pool") && !text_is(name, "all") && !text_is(name, "*"))
+		return "the registry of the pool has the name pool/all";
 	return NULL;
 }
 
@@ -84,7 +86,7 @@ static const char *parse(struct bytes text, struct permission *out)
 		return "the verb is peek, read, write, work or serve";
 	out->verb = (enum access_verb)index;
 	if (!find_word(out->kind, kinds, sizeof kinds / sizeof kinds[0], &index))
-		return "the kind is stream, map, vec, set, cell, once, pqueue, group, locks or *";
+		return "the kind is stream, map, vec, set, cell, once, pqueue, group, locks, pool or *";
 	bool is_stream = text_is(out->kind, "stream");
 	if (out->verb == ACCESS_WORK && !is_stream && !text_is(out->kind, "*"))
 		return "work applies only to streams; a queue's worker needs write";

@@ -18,8 +18,8 @@ enum access_verb { ACCESS_READ, ACCESS_WRITE, ACCESS_WORK, ACCESS_SERVE, ACCESS_
 
 /* A stream, store or group. The strings are borrowed, and must come from this process's configuration, never from a peer. */
 struct access_target {
-	const char *kind;   /* "stream", "group", "locks", or a collection: "map", "vec", "set", "cell", "once", "pqueue" */
-	const char *name; /* as the user gave it; no prefix matches a stream's id. Locks have the name "all" */
+	const char *kind;   /* "stream", "group", "locks", "pool", or a collection, such as "map" */
+	const char *name; /* as the user gave it; no prefix matches a stream's id. Locks and the pool have the name "all" */
 };
 
 /* Returns NULL if the text is a valid permission, and otherwise a static sentence that says what is wrong. */

@@ -19,6 +19,13 @@ struct group_name group_name_read(const char *listed)
 	};
 }
 
+bool group_name_is_internal(const char *listed)
+{
+	struct bytes kind = group_name_read(listed).kind;
+
+	return bytes_equal(kind, bytes_of_text("locks")) || bytes_equal(kind, bytes_of_text(REGISTRY_KIND));
+}
+
 struct id group_name_key(const char *listed)
 {
 	struct group_name read = group_name_read(listed);

@@ -7,6 +7,9 @@
 
 #include "core/base/id.h"
 
+#define REGISTRY_KIND "pool" /* the group of the pool's registry is listed as "pool all" */
+#define REGISTRY_NAME "all"
+
 struct group_name {
 	struct bytes kind;               /* "group" for a plain one */
 	struct bytes name;
@@ -15,6 +18,8 @@ struct group_name {
 
 /* Borrowed from `listed`, which may be any text: other peers wrote it. */
 struct group_name group_name_read(const char *listed);
+/* Whether it is the lock group or the registry, which hold no data of users and can be created again. */
+bool group_name_is_internal(const char *listed);
 /* A table key that is equal for groups of the same kind and name, whatever their types. */
 struct id group_name_key(const char *listed);
 

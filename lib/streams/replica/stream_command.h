@@ -22,6 +22,7 @@
 #define STREAM_CHECKPOINT_MAX (1000u * KIB) /* bytes for one consumer group */
 #define STREAM_CHECKPOINTS_MAX (64u * MIB) /* bytes for all of them; no further group is created beyond that */
 #define STREAM_ANY_VERSION UINT64_MAX
+#define STREAM_ATTEMPTS_DEFAULT 5 /* for each record of a consumer group */
 
 struct cbor;
 

@@ -237,6 +237,11 @@ uint64_t stream_state_memory(const struct state *state)
 		slots * sizeof *self->groups.slot;
 }
 
+size_t stream_state_mark_count(const struct state *state)
+{
+	return self_of(state)->marks.count;
+}
+
 struct form_span stream_state_forms(const struct state *state)
 {
 	return self_of(state)->forms;

@@ -41,6 +41,7 @@ struct stream_gate {
 struct state stream_state_new(void);
 
 uint64_t stream_state_memory(const struct state *state); /* bytes, without the checkpoints and marks, which are blobs */
+size_t stream_state_mark_count(const struct state *state);
 struct form_span stream_state_forms(const struct state *state);
 /* The results are borrowed until the next command. */
 const struct stream_summary *stream_state_summary(const struct state *state);

@@ -35,7 +35,7 @@ static struct host *host_new(size_t count, int name_size)
 		node_set_fault(node, host->listed[n],
 			(struct node_fault){FAULT_DISK, "stream", name_at(host, n), "cannot write"});
 		node_show_group(node, LONE_NOW, &group, &(struct node_group){.name = host->listed[n]});
-		known_publish_origin(node, LONE_NOW, &group, (struct known_origin){WORLD_WALL, true});
+		known_publish_origin(node, LONE_NOW, &group, (struct known_origin){WORLD_WALL, .is_on_disk = true});
 		host->delivery[n] = delivery_new(&(struct delivery_options){node, name_at(host, n), .group = group}, LONE_NOW);
 	}
 	return host;

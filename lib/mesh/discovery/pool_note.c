@@ -1,0 +1,79 @@
+/* pool_note.c - see pool_note.h. */
+#include "mesh/discovery/pool_note.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/minmax.h"
+#include "core/base/text.h"
+
+#define MIB_SHIFT 20
+#define RUN_SIZE 8 /* bytes */
+#define DESTROYED_SIZE_MAX (ENTRY_NAME_MAX - ENTRY_NAME_MAX % POOL_NOTE_ID_DIGITS)
+
+struct id pool_note_id(const struct id *peer, const char *subject)
+{
+	return id_derive(peer, bytes_of_text(subject));
+}
+
+void pool_note_format(const struct pool_note *note, char out[POOL_NOTE_SIZE])
+{
+	snprintf(out, POOL_NOTE_SIZE, "%016" PRIx64 " %" PRIu64 " %u %s", note->run, note->free_disk >> MIB_SHIFT,
+		(unsigned)note->standing, note->zone);
+}
+
+bool pool_note_read(const struct card *card, struct pool_note *out)
+{
+	struct id id = pool_note_id(&card->peer, POOL_NOTE_SUBJECT);
+	const char *text = card_name(card, &id);
+	struct bytes rest = bytes_of_text(text ? text : ""), run = text_take(&rest, " ");
+	uint64_t mebibytes = 0, standing = 0;
+	uint8_t number[RUN_SIZE];
+
+	if (run.size != 2 * sizeof number || !bytes_get_hex(run, number) ||
+		!text_number(text_take(&rest, " "), UINT64_MAX >> MIB_SHIFT, &mebibytes) ||
+		!text_number(text_take(&rest, " "), STANDING_UPGRADING, &standing) || rest.size >= sizeof out->zone)
+		return false;
+	*out = (struct pool_note){bytes_get_be64(number), mebibytes << MIB_SHIFT, (enum pool_standing)standing, ""};
+	(void)bytes_move_to(&rest, (uint8_t *)out->zone);
+	return true;
+}
+
+bool pool_note_names_destroyed(const char *text, const struct id *group)
+{
+	size_t size = text ? strlen(text) : 0;
+	char digits[POOL_NOTE_ID_DIGITS];
+
+	bytes_put_hex(digits, bytes_of(group->byte, sizeof digits / 2));
+	for (size_t at = 0; at + sizeof digits <= size; at += sizeof digits)
+		if (memcmp(text + at, digits, sizeof digits) == 0)
+			return true;
+	return false;
+}
+
+void pool_note_add_destroyed(char text[POOL_NOTE_SIZE], const struct id *group)
+{
+	size_t kept = u64_min(strlen(text), DESTROYED_SIZE_MAX - POOL_NOTE_ID_DIGITS);
+
+	if (pool_note_names_destroyed(text, group))
+		return;
+	memmove(text + POOL_NOTE_ID_DIGITS, text, kept);
+	bytes_put_hex(text, bytes_of(group->byte, POOL_NOTE_ID_DIGITS / 2));
+	text[POOL_NOTE_ID_DIGITS + kept] = '\0';
+}
+
+const char *pool_note_destroyed(const struct card *card)
+{
+	struct id id = pool_note_id(&card->peer, POOL_DESTROYED_SUBJECT);
+
+	return card_name(card, &id);
+}
+
+bool pool_note_is_destroyed(const struct catalog *catalog, const struct id *group)
+{
+	CATALOG_EACH (peer, catalog)
+		if (pool_note_names_destroyed(pool_note_destroyed(&peer->entry->card), group))
+			return true;
+	return false;
+}

@@ -1,0 +1,41 @@
+/*
+ * pool_note.h - the notes in the card of a daemon with a pool. Each has the id H(peer id || subject), so excerpts can carry it.
+ *
+ *      "pool"          "RUN FREE STATE ZONE": a hexadecimal number, MiB of free disk, enum pool_standing, and any text or none
+ *      "destroyed"     the first POOL_NOTE_ID_DIGITS of the group ids that the daemon last saw destroyed, the latest first
+ */
+#ifndef DISCOVERY_POOL_NOTE_H
+#define DISCOVERY_POOL_NOTE_H
+
+#include "mesh/discovery/catalog.h"
+
+#define POOL_NOTE_SUBJECT "pool"
+#define POOL_DESTROYED_SUBJECT "destroyed"
+#define POOL_NOTE_SIZE (ENTRY_NAME_MAX + 1)
+#define POOL_NOTE_ID_DIGITS 10
+
+enum pool_standing {
+	STANDING_OPEN, /* it takes new replicas */
+	STANDING_FULL,
+	STANDING_DRAINED,
+	STANDING_UPGRADING /* it joins the registry after end-upgrade */
+};
+
+struct pool_note {
+	uint64_t run;
+	uint64_t free_disk; /* bytes, in whole MiB */
+	enum pool_standing standing;
+	char zone[ENTRY_HOST_MAX + 1];
+};
+
+struct id pool_note_id(const struct id *peer, const char *subject);
+void pool_note_format(const struct pool_note *note, char out[POOL_NOTE_SIZE]);
+bool pool_note_read(const struct card *card, struct pool_note *out); /* false: the node has no pool */
+
+/* Adds a group to the text of a "destroyed" note, which may be empty. */
+void pool_note_add_destroyed(char text[POOL_NOTE_SIZE], const struct id *group);
+bool pool_note_names_destroyed(const char *text, const struct id *group); /* text may be NULL */
+const char *pool_note_destroyed(const struct card *card); /* borrowed; NULL: it has none */
+bool pool_note_is_destroyed(const struct catalog *catalog, const struct id *group); /* according to any node */
+
+#endif

@@ -1,0 +1,87 @@
+/*
+ * pool_record.h - the record of a placed store, which the registry (registry.h) and each of its replicas keep.
+ *
+ *      record = [generation, spec, phase, changed at, [[peer, host name, run, state, voters digest, voters count]...]]
+ *      spec   = [kind, name, types, capacity, quota, timing, keep bytes, keep age, attempts, replicas, tag]
+ *
+ *      FOUNDING --- its leader ---> LIVE <--- it has data --- CHECKING
+ *          |                         |  \--- destroy ----------^  |
+ *          |                         v                            | it is unused, and has refused later writes
+ *          +--- destroy --force -> DESTROYING <-------------------+
+ */
+#ifndef POOL_POOL_RECORD_H
+#define POOL_POOL_RECORD_H
+
+#include "consensus/raft/member.h"
+#include "core/base/error.h"
+#include "core/base/time.h"
+#include "core/wire/limits.h"
+
+#define POOL_HOSTS_MAX 5
+#define POOL_NAME_MAX 128 /* bytes in the name of a store, and in a tag */
+
+struct cbor;
+
+enum pool_timing { TIMING_DEFAULT, TIMING_LAN, TIMING_WAN };
+
+/* What `create` requests. */
+struct pool_spec {
+	char kind[8]; /* "stream", or the name of a collection */
+	char name[POOL_NAME_MAX + 1];
+	char types[24]; /* of a collection, with every part: "str:u64" */
+	uint64_t capacity; /* entries of a queue; 0: no limit */
+	uint64_t quota; /* bytes of a collection; 0: no limit */
+	enum pool_timing timing;
+	uint64_t keep_bytes, attempts; /* of a stream; keep_bytes is UINT64_MAX without a limit */
+	msec keep_age; /* likewise; MSEC_NEVER: no limit */
+	uint8_t replicas; /* 1, 3 or 5; in a request, 0 selects the default */
+	char tag[POOL_NAME_MAX + 1]; /* that every host must have; empty: none */
+};
+
+enum pool_phase { POOL_FOUNDING, POOL_LIVE, POOL_CHECKING, POOL_DESTROYING };
+
+enum pool_host_state {
+	POOL_HOST_LISTED,
+	POOL_HOST_REMOVED, /* by `node remove`, or because its key has a successor */
+	POOL_HOST_DELETED /* it has deleted its copy */
+};
+
+/* The voters in the last configuration of one replica's log. All zero: that replica is no voter, or they are changing. */
+struct pool_voters {
+	uint64_t digest;
+	uint8_t count;
+};
+
+struct pool_host {
+	struct id peer;
+	char name[ENTRY_HOST_MAX + 1];
+	uint64_t run; /* the run of the daemon that may found the store; 0: none */
+	enum pool_host_state state;
+	struct pool_voters voters; /* POOL_HOST_DELETED: when it closed its copy */
+};
+
+struct pool_record {
+	uint64_t generation; /* random, and never 0 */
+	struct pool_spec spec;
+	enum pool_phase phase;
+	msec changed_at; /* wall clock: when the phase began */
+	size_t hosts;
+	struct pool_host host[POOL_HOSTS_MAX];
+};
+
+void pool_spec_put(struct buffer *out, const struct pool_spec *spec);
+void pool_spec_get(struct cbor *in, struct pool_spec *out); /* checks only the sizes; see pool_spec_is_valid */
+bool pool_spec_is_valid(const struct pool_spec *spec); /* a daemon can open such a store */
+bool pool_spec_same_name(const struct pool_spec *a, const struct pool_spec *b); /* and kind */
+/* Returns the long name of the first option in which a request differs from a store, or NULL. */
+const char *pool_spec_difference(const struct pool_spec *wanted, const struct pool_spec *present);
+
+void pool_record_encode(const struct pool_record *record, struct buffer *out); /* appends */
+MUST_CHECK enum error pool_record_decode(struct bytes encoded, struct pool_record *out); /* ERROR_MALFORMED */
+size_t pool_record_find(const struct pool_record *record, const struct id *peer); /* record->hosts: it is not listed */
+/* For POOL_DESTROYING: whether the remaining copies can never commit another write, so that the name may be used again. */
+bool pool_record_is_destroyed(const struct pool_record *record);
+
+struct pool_voters pool_voters_of(const struct configuration *latest, const struct member *self);
+
+#endif

@@ -1,0 +1,223 @@
+/* pool_request.c - see pool_request.h. */
+#include "stores/pool/pool_request.h"
+
+#include "core/wire/cbor.h"
+
+/* ---- encoding ---- */
+
+void pool_request_encode(const struct pool_request *request, struct buffer *out)
+{
+	cbor_put_array(out, 4);
+	cbor_put_uint(out, request->verb);
+	pool_spec_put(out, &request->spec);
+	cbor_put_uint(out, request->generation);
+	cbor_put_id(out, &request->peer);
+}
+
+enum error pool_request_decode(struct bytes encoded, struct pool_request *out)
+{
+	struct cbor in;
+
+	cbor_init_array(&in, encoded, 4);
+	out->verb = (enum pool_verb)cbor_uint_up_to(&in, POOL_LIST);
+	pool_spec_get(&in, &out->spec);
+	out->generation = cbor_uint(&in);
+	out->peer = cbor_id(&in);
+	if (cbor_end(&in) != OK || out->verb < POOL_CREATE || (out->verb == POOL_CREATE && !pool_spec_is_valid(&out->spec)))
+		return ERROR_MALFORMED;
+	return OK;
+}
+
+void pool_answer_encode(const struct pool_answer *answer, struct buffer *out)
+{
+	cbor_put_array(out, 4);
+	cbor_put_uint(out, answer->verdict);
+	cbor_put_uint(out, answer->census.replicas);
+	cbor_put_array(out, POOL_OBSTACLES);
+	for (size_t i = 0; i < POOL_OBSTACLES; i++)
+		cbor_put_uint(out, answer->census.daemons[i]);
+	cbor_put_array(out, answer->records);
+	for (size_t i = 0; i < answer->records; i++) {
+		struct buffer record = {0};
+
+		pool_record_encode(&answer->record[i], &record);
+		cbor_put_buffer(out, &record);
+	}
+}
+
+static size_t records_needed(enum pool_verdict verdict)
+{
+	if (verdict == POOL_IS_AMBIGUOUS)
+		return 2;
+	return verdict == POOL_FOUND || verdict == POOL_DIFFERS ||
+		(verdict >= POOL_AWAITS_FOUNDERS && verdict <= POOL_AWAITS_DELETION);
+}
+
+enum error pool_answer_decode(struct bytes encoded, struct pool_answer *out)
+{
+	struct cbor in;
+
+	cbor_init_array(&in, encoded, 4);
+	out->verdict = (enum pool_verdict)cbor_uint_up_to(&in, POOL_IS_UNFOUNDED);
+	out->census.replicas = (uint8_t)cbor_uint_up_to(&in, POOL_HOSTS_MAX);
+	cbor_array_of(&in, POOL_OBSTACLES);
+	for (size_t i = 0; i < POOL_OBSTACLES; i++)
+		out->census.daemons[i] = cbor_uint(&in);
+	out->records = cbor_array(&in, POOL_ANSWER_RECORDS);
+	for (size_t i = 0; i < out->records; i++)
+		if (pool_record_decode(cbor_bytes(&in), &out->record[i]) != OK)
+			cbor_fail(&in);
+	return out->records < records_needed(out->verdict) ? ERROR_MALFORMED : cbor_end(&in);
+}
+
+/* ---- the member ---- */
+
+/* spec: NULL for the records of all names. */
+static void find_records(const struct registry *registry, const struct pool_spec *spec, size_t from, struct pool_answer *out)
+{
+	for (size_t n = from; n < registry_count(registry) && out->records < POOL_ANSWER_RECORDS; n++) {
+		struct pool_record *record = &out->record[out->records];
+
+		out->records += registry_at(registry, n, record) && (!spec || pool_spec_same_name(spec, &record->spec));
+	}
+}
+
+static enum pool_verdict judge_existing(const struct pool_spec *spec, const struct pool_answer *found)
+{
+	const struct pool_record *record = &found->record[0];
+
+	if (found->records > 1)
+		return POOL_IS_AMBIGUOUS;
+	if (record->phase == POOL_DESTROYING)
+		return POOL_AWAITS_DELETION;
+	if (record->phase == POOL_CHECKING)
+		return POOL_AWAITS_CHECK;
+	if (pool_spec_difference(spec, &record->spec))
+		return POOL_DIFFERS;
+	return record->phase == POOL_FOUNDING ? POOL_AWAITS_FOUNDERS : POOL_DONE;
+}
+
+static enum pool_verdict judge_absent(const struct pool_view *view, enum pool_verdict if_free)
+{
+	return view->name_use == NAME_IS_SERVED    ? POOL_IS_SERVED
+		: view->name_use == NAME_IS_PLACED ? POOL_AWAITS_RECORD
+						   : if_free;
+}
+
+static enum pool_verdict decide_create(const struct registry *registry, const struct pool_view *view,
+	const struct pool_spec *spec, struct pool_answer *answer, struct registry_changes *changes)
+{
+	struct pool_record record = {.generation = view->random, .spec = *spec, .changed_at = view->wall};
+
+	find_records(registry, spec, 0, answer);
+	if (answer->records > 0)
+		return judge_existing(spec, answer);
+	if (view->name_use != NAME_IS_FREE)
+		return judge_absent(view, POOL_NEEDS_CHANGE);
+	if (record.spec.replicas == 0)
+		record.spec.replicas = pool_plan_default_replicas(view->candidate, view->count, view->expect);
+	if (!pool_plan(registry, view->candidate, view->count, &record, &answer->census))
+		return POOL_LACKS_HOSTS;
+	registry_put(changes, registry, &record, IF_NONE_ADDED);
+	return POOL_NEEDS_CHANGE;
+}
+
+static enum pool_verdict decide_destroy(const struct registry *registry, const struct pool_view *view,
+	const struct pool_request *request, struct pool_answer *answer, struct registry_changes *changes)
+{
+	struct pool_record record;
+
+	if (request->generation == 0) {
+		find_records(registry, &request->spec, 0, answer);
+		return answer->records > 0 ? POOL_FOUND : judge_absent(view, POOL_NOT_FOUND);
+	}
+	if (tombstones_have(&registry->tombstones, request->generation))
+		return POOL_DONE;
+	if (!registry_get(registry, request->generation, &record))
+		return POOL_AWAITS_RECORD;
+	if (!pool_spec_same_name(&record.spec, &request->spec)) /* the client's permission was checked for that name */
+		return POOL_NOT_FOUND;
+	answer->record[answer->records++] = record;
+	if (record.phase == POOL_DESTROYING)
+		return POOL_AWAITS_DELETION;
+	if (request->verb == POOL_DESTROY && record.phase != POOL_LIVE)
+		return record.phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_IS_UNFOUNDED;
+	record.phase = request->verb == POOL_DESTROY ? POOL_CHECKING : POOL_DESTROYING;
+	record.changed_at = tombstones_next_time(&registry->tombstones, view->wall);
+	registry_put(changes, registry, &record, IF_UNCHANGED);
+	return POOL_NEEDS_CHANGE;
+}
+
+static enum pool_verdict decide_removal(const struct registry *registry, const struct id *peer,
+	struct registry_changes *changes)
+{
+	struct pool_record record;
+
+	for (size_t n = 0; n < registry_count(registry); n++) {
+		if (!registry_at(registry, n, &record))
+			continue;
+		size_t at = pool_record_find(&record, peer);
+
+		if (at < record.hosts && record.host[at].state == POOL_HOST_LISTED) {
+			record.host[at].state = POOL_HOST_REMOVED;
+			registry_put(changes, registry, &record, IF_UNCHANGED);
+		}
+	}
+	return changes->count > 0 ? POOL_NEEDS_CHANGE : POOL_DONE;
+}
+
+void pool_request_decide(const struct registry *registry, const struct pool_request *request, struct pool_answer *answer,
+	struct registry_changes *changes)
+{
+	struct pool_view view;
+
+	answer->records = 0;
+	answer->census = (struct pool_census){0};
+	if (request->verb == POOL_LIST) {
+		find_records(registry, NULL, registry_rank(registry, request->generation), answer);
+		answer->verdict = answer->records == POOL_ANSWER_RECORDS ? POOL_FOUND : POOL_DONE;
+		return;
+	}
+	registry->planner->look(registry->planner->self, &request->spec, &view);
+	if (view.is_split)
+		answer->verdict = POOL_IS_SPLIT;
+	else if (request->verb == POOL_CREATE)
+		answer->verdict = decide_create(registry, &view, &request->spec, answer, changes);
+	else if (request->verb == POOL_REMOVE_HOST)
+		answer->verdict = decide_removal(registry, &request->peer, changes);
+	else
+		answer->verdict = decide_destroy(registry, &view, request, answer, changes);
+}
+
+/* ---- the client ---- */
+
+enum pool_verdict pool_progress_on_answer(struct pool_progress *progress, const struct pool_answer *answer)
+{
+	struct pool_request *request = &progress->request;
+
+	if (answer->verdict == POOL_FOUND && request->verb == POOL_LIST) {
+		request->generation = answer->record[answer->records - 1].generation + 1;
+		return request->generation == 0 ? POOL_DONE : POOL_FOUND;
+	}
+	if (answer->verdict == POOL_FOUND && answer->records > 1)
+		return POOL_IS_AMBIGUOUS;
+	if (answer->verdict == POOL_FOUND)
+		request->generation = answer->record[0].generation;
+	/* The store's leader has set the phase back. */
+	if (answer->verdict == POOL_NEEDS_CHANGE && request->verb == POOL_DESTROY && progress->change == PROGRESS_APPLIED)
+		return POOL_NOT_EMPTY;
+	return answer->verdict;
+}
+
+void pool_progress_on_result(struct pool_progress *progress, enum error reason, struct bytes result)
+{
+	if (reason == OK && registry_applied(result) > 0)
+		progress->change = PROGRESS_APPLIED;
+	else if (reason != OK && reason != ERROR_BUSY && progress->change == PROGRESS_UNSENT)
+		progress->change = PROGRESS_UNKNOWN;
+}
+
+bool pool_verdict_is_final(enum pool_verdict verdict)
+{
+	return verdict == POOL_DONE || verdict >= POOL_IS_SPLIT;
+}

@@ -1,0 +1,97 @@
+/*
+ * pool_request.h - what clients ask of the registry, and how a member decides it.
+ *
+ * A client sends a request as a linearizable query. If the verdict is POOL_NEEDS_CHANGE, it proposes the same bytes. It repeats
+ * the query until the verdict is final, so a lost or repeated proposal does no harm.
+ *
+ *      request = [verb, spec, generation, peer]
+ *      answer  = [verdict, replicas, [daemons for each obstacle...], [record...]]
+ */
+#ifndef POOL_POOL_REQUEST_H
+#define POOL_POOL_REQUEST_H
+
+#include "stores/pool/pool_plan.h"
+
+#define POOL_ANSWER_RECORDS 32
+
+enum pool_verb {
+	POOL_CREATE = 1, /* spec */
+	POOL_DESTROY, /* the kind and name of the spec; generation: 0 only finds the records of that name */
+	POOL_DESTROY_FORCED, /* likewise */
+	POOL_REMOVE_HOST, /* peer */
+	POOL_LIST /* generation: the lowest one to list */
+};
+
+struct pool_request {
+	enum pool_verb verb;
+	struct pool_spec spec;
+	uint64_t generation;
+	struct id peer;
+};
+
+enum pool_verdict {
+	POOL_DONE,
+	POOL_NEEDS_CHANGE,
+	POOL_FOUND, /* the answer has the records that match, or the next ones of a list */
+	POOL_AWAITS_FOUNDERS,
+	POOL_AWAITS_CHECK,
+	POOL_AWAITS_DELETION,
+	POOL_AWAITS_RECORD, /* the store runs, and its leader has yet to register it again */
+	/* The rest are refusals. */
+	POOL_IS_SPLIT, /* the registry has two histories */
+	POOL_DIFFERS,
+	POOL_IS_SERVED, /* a store that is not placed has the name */
+	POOL_LACKS_HOSTS,
+	POOL_NOT_FOUND,
+	POOL_IS_AMBIGUOUS,
+	POOL_IS_UNFOUNDED, /* no leader can tell whether the store is empty */
+	POOL_NOT_EMPTY, /* only pool_progress_on_answer returns this */
+	POOL_VERDICTS
+};
+
+struct pool_answer {
+	enum pool_verdict verdict;
+	struct pool_census census; /* POOL_LACKS_HOSTS */
+	size_t records;
+	struct pool_record record[POOL_ANSWER_RECORDS]; /* those that the verdict is about */
+};
+
+enum pool_name_use { NAME_IS_FREE, NAME_IS_SERVED, NAME_IS_PLACED };
+
+/* What a member knows about the network, for one store. */
+struct pool_view {
+	const struct pool_candidate *candidate; /* borrowed until the next look */
+	size_t count;
+	size_t expect; /* the --expect of the member; 0: none */
+	enum pool_name_use name_use; /* apart from stores that have a tombstone */
+	bool is_split;
+	uint64_t random; /* never 0 */
+	msec wall;
+};
+
+struct pool_planner {
+	void (*look)(void *self, const struct pool_spec *spec, struct pool_view *out);
+	void *self;
+};
+
+void pool_request_encode(const struct pool_request *request, struct buffer *out); /* appends */
+MUST_CHECK enum error pool_request_decode(struct bytes encoded, struct pool_request *out);
+void pool_answer_encode(const struct pool_answer *answer, struct buffer *out); /* appends */
+MUST_CHECK enum error pool_answer_decode(struct bytes encoded, struct pool_answer *out);
+
+/* The registry must have a planner. Adds changes only with POOL_NEEDS_CHANGE. */
+void pool_request_decide(const struct registry *registry, const struct pool_request *request, struct pool_answer *answer,
+	struct registry_changes *changes);
+
+/* The client's side of one request. The caller sets the request, and zeroes the rest. */
+struct pool_progress {
+	struct pool_request request;
+	enum { PROGRESS_UNSENT, PROGRESS_UNKNOWN, PROGRESS_APPLIED } change; /* what its proposals have achieved */
+};
+
+/* Returns the verdict that the client acts on. With POOL_FOUND, it has taken the generation, and must repeat the query. */
+enum pool_verdict pool_progress_on_answer(struct pool_progress *progress, const struct pool_answer *answer);
+void pool_progress_on_result(struct pool_progress *progress, enum error reason, struct bytes result);
+bool pool_verdict_is_final(enum pool_verdict verdict);
+
+#endif

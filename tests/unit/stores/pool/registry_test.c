@@ -1,0 +1,129 @@
+/* registry_test.c - the conditions of the registry's writes, its snapshots, and the choice of hosts. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/wire/cbor.h"
+#include "stores/pool/pool_plan.h"
+
+static struct pool_record record_of(uint64_t generation)
+{
+	return (struct pool_record){.generation = generation,
+		.spec = {"set", "members", "str", .replicas = 1},
+		.hosts = 1,
+		.host = {{.peer = {{1}}, .name = "a"}}};
+}
+
+static uint64_t apply(const struct state *state, struct registry_changes *changes)
+{
+	struct buffer command = {0}, result = {0};
+
+	registry_command(changes, &command);
+	state->ops->apply(state->self, &(struct state_moment){0}, buffer_bytes(&command), &result, NULL);
+	uint64_t applied = registry_applied(buffer_bytes(&result));
+
+	buffer_fini(&command);
+	buffer_fini(&result);
+	return applied;
+}
+
+static void a_write_fails_if_the_registry_has_changed_since_it_was_planned(void **unused)
+{
+	struct registry_changes first = {0}, second = {0}, stale = {0}, late = {0};
+	struct pool_record one = record_of(1), two = record_of(2);
+	struct state state = registry_new();
+	const struct registry *registry = registry_of(&state);
+
+	(void)unused;
+	registry_put(&first, registry, &one, IF_NONE_ADDED);
+	registry_put(&second, registry, &two, IF_NONE_ADDED);
+	registry_put(&stale, registry, &one, IF_UNCHANGED);
+	assert_int_equal(apply(&state, &first), 1);
+	assert_int_equal(apply(&state, &second), 0);
+	assert_int_equal(apply(&state, &stale), 0);
+	registry_bury(&first, (struct tombstone){1, 1000});
+	assert_int_equal(apply(&state, &first), 1);
+	registry_put(&late, registry, &one, IF_UNCHANGED);
+	assert_int_equal(apply(&state, &late), 0);
+	assert_int_equal(registry_count(registry), 0);
+	state.ops->free(state.self);
+}
+
+static void a_snapshot_restores_records_and_tombstones(void **unused)
+{
+	struct state state = registry_new(), copy = registry_new();
+	struct pool_record record = record_of(7);
+	struct registry_changes changes = {0};
+	struct buffer items = {0};
+	uint64_t cursor = 0;
+	struct cbor in;
+
+	(void)unused;
+	registry_put(&changes, registry_of(&state), &record, IF_NONE_ADDED);
+	registry_bury(&changes, (struct tombstone){8, 1000});
+	assert_int_equal(apply(&state, &changes), 2);
+	void *frozen = state.ops->freeze(state.self);
+
+	for (; state.ops->items(frozen, &cursor, 1, &items); buffer_clear(&items)) {
+		cbor_init(&in, buffer_bytes(&items));
+		assert_int_equal(copy.ops->restore(copy.self, cbor_bytes(&in)), OK);
+	}
+	struct id before = state.ops->hash(state.self), after = copy.ops->hash(copy.self);
+
+	assert_true(id_equal(&before, &after));
+	assert_true(registry_get(registry_of(&copy), 7, &record) && tombstones_have(&registry_of(&copy)->tombstones, 8));
+	state.ops->thaw(frozen);
+	state.ops->free(state.self);
+	copy.ops->free(copy.self);
+	buffer_fini(&items);
+}
+
+static void only_the_newest_tombstones_are_kept(void **unused)
+{
+	struct tombstones set = {0};
+
+	(void)unused;
+	for (uint64_t n = 1; n <= TOMBSTONES_MAX + 1; n++)
+		assert_true(tombstones_add(&set, (struct tombstone){n, tombstones_next_time(&set, 5)}));
+	assert_int_equal(tombstones_count(&set), TOMBSTONES_MAX);
+	assert_false(tombstones_have(&set, 1));
+	assert_false(tombstones_add(&set, (struct tombstone){1, 5}));
+	tombstones_fini(&set);
+}
+
+static void the_plan_prefers_a_new_zone_and_uses_a_host_name_once(void **unused)
+{
+	const struct pool_candidate pool[] = {{{{1}}, "a", "x", 1, 900, OBSTACLE_NONE},
+		{{{2}}, "a", "y", 1, 800, OBSTACLE_NONE}, {{{3}}, "b", "x", 1, 700, OBSTACLE_NONE},
+		{{{4}}, "c", "z", 1, 100, OBSTACLE_NONE}, {{{5}}, "d", "w", 1, 999, OBSTACLE_DRAIN}};
+	struct pool_record record = record_of(1);
+	const struct registry empty = {0};
+	struct pool_census census;
+
+	(void)unused;
+	record.spec.replicas = 3;
+	assert_true(pool_plan(&empty, pool, 5, &record, &census));
+	assert_int_equal(record.host[0].peer.byte[0], 1);
+	assert_string_equal(record.host[1].name, "c");
+	assert_string_equal(record.host[2].name, "b");
+	record.spec.replicas = 5;
+	assert_false(pool_plan(&empty, pool, 5, &record, &census));
+	assert_true(census.daemons[OBSTACLE_NAME] == 1 && census.daemons[OBSTACLE_DRAIN] == 1);
+	assert_int_equal(pool_plan_default_replicas(pool, 3, 0), 1);
+	assert_int_equal(pool_plan_default_replicas(pool, 1, 3), 3);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_write_fails_if_the_registry_has_changed_since_it_was_planned),
+		cmocka_unit_test(a_snapshot_restores_records_and_tombstones),
+		cmocka_unit_test(only_the_newest_tombstones_are_kept),
+		cmocka_unit_test(the_plan_prefers_a_new_zone_and_uses_a_host_name_once),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

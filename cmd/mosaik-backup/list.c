@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "client/backup/backup_stream.h"
-#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/stdio/listing.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/subcommands.h"

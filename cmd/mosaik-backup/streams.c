@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/options/exit.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */

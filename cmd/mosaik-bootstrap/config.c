@@ -37,6 +37,7 @@
 #include "io/keys/key.h"
 #include "io/locate/resolve.h"
 #include "io/locate/tunnel.h"
+#include "mesh/discovery/group_name.h"
 #include "node/node_card.h"
 #include "io/os/file.h"
 #include "io/os/host.h"
@@ -400,6 +401,10 @@ static void check_values(struct config_checker *checker, const struct bootstrap_
 	check_names(checker, &settings->common);
 	check_ranges(checker, settings);
 	check_stores(checker, &settings->serve);
+	if (checker->common && settings->has_pool) {
+		at_line(checker, 0);
+		refusal_require(checker->common, ACCESS_SERVE, &(struct access_target){REGISTRY_KIND, REGISTRY_NAME});
+	}
 	at_line(checker, 0);
 }
 

@@ -22,6 +22,7 @@
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
+#include "cmd/mosaik-bootstrap/pool_service.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/mosaik-bootstrap/users_watch.h"
@@ -31,10 +32,12 @@
 #include "cmd/shared/options/notice.h"
 #include "cmd/shared/options/printed.h"
 #include "io/os/disk_wait.h"
+#include "cmd/shared/session/refusal.h"
 #include "cmd/shared/session/session_stats.h"
 #include "cmd/shared/options/state_directory.h"
 #include "io/keys/key.h"
 #include "io/local/local.h"
+#include "mesh/discovery/group_name.h"
 #include "node/version.h"
 #include "io/os/core_dump.h"
 #include "io/runtime/tunnel_server.h"
@@ -53,6 +56,7 @@ struct bootstrap {
 	const char *name;            /* --advertise, if it names a host; NULL: it does not */
 	struct advertise *advertise; /* NULL: none */
 	struct stores *stores;       /* NULL: none */
+	struct pool_service *pool;   /* NULL: no --pool */
 	struct drain *drain;         /* NULL: this node has no directory of its own */
 	char home[STATE_PATH_SIZE];  /* that directory */
 	struct exporter *metrics;    /* NULL: nobody collects them */
@@ -71,6 +75,11 @@ struct bootstrap {
 	struct users_watch users_watch;
 };
 
+static bool has_stores(const struct bootstrap_settings *settings)
+{
+	return settings->serve.count > 0 || settings->has_pool;
+}
+
 static void tell_stats(struct bootstrap *bootstrap)
 {
 	session_stats(&bootstrap->session);
@@ -80,7 +89,8 @@ static void tell_stats(struct bootstrap *bootstrap)
 /* It listens from the start on; whoever waits for it wants to ask its stores, too. */
 static void tell_ready(struct bootstrap *bootstrap)
 {
-	if (bootstrap->is_ready || bootstrap->session.leaving || !stores_are_tried(bootstrap->stores))
+	if (bootstrap->is_ready || bootstrap->session.leaving || !stores_are_tried(bootstrap->stores) ||
+		!pool_service_has_opened(bootstrap->pool))
 		return;
 	if (stores_are_replaying(bootstrap->stores, runtime_now(bootstrap->session.runtime)) ||
 		lock_service_is_replaying(bootstrap->keeper))
@@ -124,6 +134,7 @@ static void turn(void *self, msec now)
 	while (node_next_fact(runtime_node(bootstrap->session.runtime), &fact)) {
 		if (drain_on_fact(bootstrap->drain, &fact) || exporter_on_fact(bootstrap->metrics, &fact))
 			continue;
+		pool_service_on_fact(bootstrap->pool, now, &fact);
 		if (!lock_service_on_fact(bootstrap->keeper, now, &fact) && !stores_on_fact(bootstrap->stores, now, &fact) && session_hear(&bootstrap->session, &fact))
 			session_leave(&bootstrap->session, EXIT_REFUSED);
 	}
@@ -133,6 +144,8 @@ static void turn(void *self, msec now)
 		known_stores_file_turn(&bootstrap->known, now);
 	key_watch_turn(&bootstrap->key_watch, now);
 	lock_service_turn(bootstrap->keeper, now);
+	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
+		pool_service_turn(bootstrap->pool, now, drain_mode(bootstrap->drain));
 	stores_turn(bootstrap->stores, now);
 	config_watch_turn(bootstrap->config_watch, now);
 	users_watch_turn(&bootstrap->users_watch, runtime_node(bootstrap->session.runtime));
@@ -163,6 +176,8 @@ static msec deadline(void *self)
 		due = msec_min(due, known_stores_file_deadline(&bootstrap->known, bootstrap->is_stopping));
 	if (!bootstrap->session.leaving)
 		due = msec_min(due, drain_deadline(bootstrap->drain));
+	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
+		due = msec_min(due, pool_service_deadline(bootstrap->pool));
 	due = msec_min(due, key_watch_deadline(&bootstrap->key_watch));
 	due = msec_min(due, outpost_deadline(bootstrap));
 	due = msec_min(due, config_watch_deadline(bootstrap->config_watch));
@@ -214,6 +229,8 @@ static void closing(void *self)
 	bootstrap->metrics = NULL;
 	lock_service_close(bootstrap->keeper);
 	stores_close(bootstrap->stores);
+	pool_service_close(bootstrap->pool);
+	bootstrap->pool = NULL;
 	known_stores_file_close(&bootstrap->known);
 	drain_close(bootstrap->drain);
 	bootstrap->drain = NULL;
@@ -227,6 +244,8 @@ static bool can_serve(void *self, struct buffer *reasons)
 	if (!reason && drain_mode(bootstrap->drain) != DRAIN_OFF)
 		reason = drain_mode(bootstrap->drain) == DRAIN_COMPLETE ? "the node is drained\n" : "the node is being drained\n";
 	if (reason)
+		buffer_append(reasons, bytes_of_text(reason));
+	if (!reason && (reason = pool_service_obstacle(bootstrap->pool)) != NULL)
 		buffer_append(reasons, bytes_of_text(reason));
 	const char *refusal = runtime_refusal(bootstrap->session.runtime);
 	if (refusal) {
@@ -284,13 +303,14 @@ static void find_folders(struct bootstrap *bootstrap)
 		snprintf(bootstrap->data, STATE_PATH_SIZE, "%s", settings->data);
 		if (snprintf(bootstrap->key, sizeof bootstrap->key, "%s/bootstrap.key", settings->data) >= STATE_PATH_SIZE)
 			usage_error("--data: the path '%s' is too long", settings->data);
-		if (settings->serve.count > 0)
+		if (has_stores(settings))
 			warn_of_default_stores(bootstrap);
 	} else if (!state_path(network, "stores", bootstrap->data) || !state_path(network, "bootstrap.key", bootstrap->key)) {
 		bootstrap->data[0] = bootstrap->key[0] = '\0';
 	}
-	if (settings->serve.count > 0 && bootstrap->data[0] == '\0')
-		fail(EXIT_CONFIG, "storage", NULL, "--serve needs a data directory, and there is no home directory: use --data DIR");
+	if (has_stores(settings) && bootstrap->data[0] == '\0')
+		fail(EXIT_CONFIG, "storage", NULL, "%s needs a data directory, and there is no home directory: use --data DIR",
+			settings->has_pool ? "--pool" : "--serve");
 }
 
 /* sudo -E keeps the user's HOME. That user's commands need the state directory too. */
@@ -345,7 +365,7 @@ static const struct keypair *choose_key(struct bootstrap *bootstrap)
 			warn("the file system of '%s' has no locks: a second node that uses this key file would have the same peer id", path);
 			return pair;
 		}
-		if (settings->serve.count > 0)
+		if (has_stores(settings))
 			refuse_without_key(path);
 		if (errno == EWOULDBLOCK)
 			warn("'%s' is in use by another bootstrap node: using a temporary peer id for this run", path);
@@ -444,6 +464,10 @@ static void serve(struct bootstrap *bootstrap)
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
 	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));
+	if (bootstrap->settings.has_pool)
+		bootstrap->pool = pool_service_open(&(struct pool_options){.session = &bootstrap->session,
+			.stores = bootstrap->stores, .setup = &bootstrap->setup, .data = bootstrap->data,
+			.zone = bootstrap->settings.zone});
 }
 
 /* ---- the token ---- */
@@ -524,6 +548,9 @@ static void check_credentials(struct bootstrap *bootstrap)
 	config_warn_of_example_secret(&settings->common);
 	if (settings->users_host_file)
 		host_access_read_shared(&settings->common, settings->users_host_file, &bootstrap->users_host_file);
+	if (bootstrap->settings.has_pool)
+		refusal_require(&bootstrap->settings.common, ACCESS_SERVE,
+			&(struct access_target){REGISTRY_KIND, REGISTRY_NAME});
 }
 
 static const struct keypair *read_key(struct bootstrap *bootstrap)
@@ -608,7 +635,7 @@ int main(int argc, char **argv)
 	read_state(&bootstrap);
 	keep_locks(&bootstrap);
 	config_set_tags(bootstrap.session.runtime, &bootstrap.settings.common.tags);
-	if (bootstrap.settings.serve.count > 0)
+	if (has_stores(&bootstrap.settings))
 		serve(&bootstrap);
 	if (bootstrap.settings.stdio && isatty(STDOUT_FILENO))
 		usage_error("--stdio cannot use a terminal: on the other host, use "

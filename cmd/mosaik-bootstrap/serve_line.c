@@ -12,7 +12,7 @@
 #include "cmd/shared/options/rule_part.h"
 #include "cmd/shared/options/rules.h"
 #include "cmd/shared/options/timing.h"
-#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/options/retention_text.h"
 
 #define EXPECT_MAX 9
 #define COLLECTION_HELP "run a replica of each collection"
@@ -105,8 +105,8 @@ static char **copy_words(char *const *word)
 
 static struct store_line line_of(const char *kind, const char *name, const struct store_words *words)
 {
-	struct store_line line = store_line_new(&(
-		struct store_identity){kind, name, words->key_path, words->types, words->machine, words->capacity, words->lan});
+	struct store_line line = store_line_new(&(struct store_identity){kind, name, words->key_path, words->types,
+		words->machine, words->capacity, .lan = words->lan});
 
 	line.expect = (uint8_t)words->expect;
 	line.join_only = words->join_only || words->reader;

@@ -6,6 +6,11 @@
  */
 #include "cmd/mosaik-bootstrap/settings.h"
 
+#include <string.h>
+
+#include "core/wire/limits.h"
+#include "mesh/discovery/card.h"
+
 #define RELAY_DEFAULT (8 << 20)
 #define RELAY_MIN (64 << 10)     /* a few packets in each slot of its time: quic/relay.c */
 #define EXPECT_MAX 9
@@ -24,6 +29,8 @@ static const struct option_row rows[] = {
 		"remove nodes that are silent for DUR (default 5m)"},
 	{0, "relay", OPTION_SIZE, FIELD(relay, uint64_t), "RATE", "MOSAIK_RELAY", "relay up to RATE bytes per second (default 8M)"},
 	{0, "no-relay", OPTION_FLAG, FIELD(no_relay, bool), NULL, "MOSAIK_NO_RELAY", "do not relay traffic between other nodes"},
+	{0, "pool", OPTION_FLAG, FIELD(has_pool, bool), NULL, NULL, "hold the stores that 'create' makes"},
+	{0, "zone", OPTION_TEXT, FIELD(zone, const char *), "NAME", NULL, "name this host's failure domain, for --pool"},
 	{0, "serve", OPTION_TEXTS, FIELD(serve, struct texts), "WORDS", NULL, "run store replicas, such as 'map conf --expect 3'"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap locks and stores with N members"},
 	{0, "require-expect", OPTION_FLAG, FIELD(requires_expect, bool), NULL, NULL, "bootstrap nothing without --expect"},
@@ -51,6 +58,12 @@ static void check(const void *of)
 		usage_error("--stdio cannot be used with --serve or --config, because the node exits when its connection closes");
 	if (settings->stdio && settings->users_host_file)
 		usage_error("--stdio cannot be used with --users-host-file, because the node publishes nothing");
+	if (settings->has_pool && settings->stdio)
+		usage_error("--stdio cannot be used with --pool, because the node exits when its connection closes");
+	if (settings->has_pool && settings->common.no_names)
+		usage_error("--pool cannot be used with --no-names, because the registry lists the names of stores and hosts");
+	if (settings->zone && (strlen(settings->zone) > ENTRY_HOST_MAX || !card_is_name(bytes_of_text(settings->zone))))
+		usage_error("--zone needs a name of 1 to %d bytes, without control characters", ENTRY_HOST_MAX);
 	if (settings->expect > EXPECT_MAX)
 		usage_error("--expect: a group can start with at most %d members", EXPECT_MAX);
 	if (settings->relay < RELAY_MIN)

@@ -16,6 +16,8 @@ struct bootstrap_settings {
 	struct texts serve;            /* see serve_line.h */
 	uint64_t expect;               /* for the lock group, and the default of the serve lines; 0: not given */
 	bool requires_expect;          /* a group without an explicit --expect is only joined, never bootstrapped */
+	bool has_pool;                 /* it holds placed stores */
+	const char *zone;              /* NULL: none */
 	const char *data;              /* NULL: beside the key */
 	bool stdio;                    /* our place in the network is for whoever is at the other end of stdin and stdout */
 	const char *config;            /* see config.h, which has read it already */

@@ -1,7 +1,7 @@
 /*
  * stores.c - see stores.h.
  */
-#include "cmd/mosaik-bootstrap/stores.h"
+#include "cmd/mosaik-bootstrap/stores_internal.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -19,13 +19,10 @@
 #include "cmd/mosaik-bootstrap/serve_line.h"
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
-#include "cmd/shared/kinds/store_host.h"
 #include "cmd/shared/options/notice.h"
-#include "consensus/member/group_removal.h"
 #include "consensus/member/group_role.h"
 #include "io/os/needs.h"
 #include "node/node_memory.h"
-#include "node/store_schedule.h"
 #include "disk/raftlog/store_census.h"
 #include "disk/raftlog/store_judge_pool.h"
 
@@ -35,62 +32,10 @@
 #define ROOM_CHECK_EVERY 10000           /* msec; for a store that did not fit */
 #define ACTIVE_FOR 200                   /* msec after a fact; a write that finds the disk full causes no further fact */
 
+#define NAME_IS_PLACED (-1) /* in place of an exit status */
 #define SLOW_OPEN ", and is large or waits for its disk"
 
 static const struct backoff open_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
-
-enum store_phase {
-	STORE_CLOSED,       /* to be opened at retry_at */
-	STORE_OPENING,
-	STORE_TAKEN_OVER,   /* another key owns its data: see takeover.h */
-	STORE_TOO_LARGE,    /* closed until there is more memory, or until a reload */
-	STORE_SERVED,
-	STORE_LEAVING,
-	STORE_OVER,         /* to be closed, and then reopened or removed */
-	STORE_HALTED        /* the same after an error, so it is reopened with backoff */
-};
-
-struct served_store {
-	struct store_host host; /* first: see store_host_options */
-	struct served_store *next;
-	struct stores *stores;
-	struct scheduled_store scheduled;
-	msec active_until;
-	struct takeover *takeover;   /* STORE_TAKEN_OVER */
-	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
-	enum store_phase phase;
-	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
-	enum fault_code fault;       /* as last reported */
-	int open_status;             /* the exit status of the last attempt to open it */
-	bool is_configured;          /* a current --serve line lists it */
-	bool is_drained;             /* a drain has made it leave */
-	bool differs;                /* that line differs from `line` */
-	const char *conflict;        /* with that line; NULL: none */
-	struct store_line corrected; /* replaces `line` before the next attempt to open the store; kind NULL: none */
-	msec backoff, retry_at;
-	msec slow_at;                /* STORE_OPENING: when it counts as slow; MSEC_NEVER: that was reported */
-	uint64_t replayed;           /* the position at replayed_at */
-	msec replayed_at;
-	struct memory_shortage shortage; /* of the last attempt */
-	bool opens_alone;            /* concurrent loads may have taken the memory that it lacked */
-	struct group_removal removal; /* STORE_SERVED, but not configured */
-};
-
-struct stores {
-	struct session *session;
-	const char *data;
-	struct served_store *first;
-	struct store_schedule schedule;
-	msec stop_at;                /* deadline of the shutdown; MSEC_NEVER: not stopping */
-	enum drain_mode drain;
-	bool has_checked_labels;
-	struct key_watch *key;
-	struct stores_setup *setup;
-	size_t opening;              /* stores in STORE_OPENING */
-	struct memory_claim buffers; /* of those that are not slow */
-	struct store_census *census; /* NULL: no batch is being opened; see begin_batch */
-	bool has_other_key;          /* `data` had a key of `serve` at the time of the census */
-};
 
 struct stores *stores_new(struct session *session, const char *data, struct key_watch *key, struct stores_setup *setup)
 {
@@ -104,12 +49,6 @@ struct stores *stores_new(struct session *session, const char *data, struct key_
 }
 
 /* ---- one store ---- */
-
-static bool is_open(const struct served_store *store)
-{
-	return store->phase != STORE_CLOSED && store->phase != STORE_OPENING && store->phase != STORE_TAKEN_OVER &&
-		store->phase != STORE_TOO_LARGE;
-}
 
 /* Whether a drain keeps the store from being opened. */
 static bool stays_closed(const struct served_store *store)
@@ -129,7 +68,7 @@ static bool is_queued(const struct served_store *store)
 	return is_untried(store) && !stays_closed(store);
 }
 
-static void wake(struct served_store *store)
+void stores_wake(struct served_store *store)
 {
 	store_schedule_wake(&store->stores->schedule, &store->scheduled);
 }
@@ -138,8 +77,10 @@ static void over(void *self, int status)
 {
 	struct served_store *store = self;
 
-	wake(store);
+	stores_wake(store);
 	store->must_join |= status == EXIT_IO;
+	if (store->host.participant.is_name_placed)
+		store->open_status = NAME_IS_PLACED;
 	store->phase = status == EXIT_YES ? STORE_OVER : STORE_HALTED;   /* the error was already printed */
 }
 
@@ -149,6 +90,8 @@ static const char *why_unusable(const struct stores *stores, int status)
 	struct statvfs disk;
 	bool is_full = stores->data && statvfs(stores->data, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < room_min;
 
+	if (status == NAME_IS_PLACED)
+		return "the pool has placed a store of that name";
 	if (status == EXIT_REFUSED)
 		return "the host certificate does not allow it";
 	if (status == EXIT_SYSTEM)
@@ -408,19 +351,6 @@ static void warn_of_new_options(const struct served_store *store)
 		strcmp(store->host.line.kind, "stream") == 0 ? "; only 'mosaik stream keep' changes its --keep" : "");
 }
 
-static const char *conflict_with(struct served_store *store, struct store_line *line)
-{
-	const struct common *common = store->stores->session->common;
-	struct id served, configured;
-
-	if (strcmp(store->host.line.rules ? store->host.line.rules : "", line->rules ? line->rules : "") != 0)
-		return "does not enforce the --require-ticket rules of the reloaded configuration";
-	if (store->differs && store_line_group(&store->host.line, common, &served) &&
-		store_line_group(line, common, &configured) && !id_equal(&served, &configured))
-		return "needs a migration to its reloaded options before the next restart";
-	return NULL;
-}
-
 /* The operator may believe that the store runs as the configuration says. */
 static void set_conflict_fault(const struct served_store *store)
 {
@@ -441,7 +371,7 @@ static void list_configured(const struct stores *stores)
 	struct id group;
 
 	for (struct served_store *store = stores->first; store; store = store->next)
-		if (store->is_configured &&
+		if (store->is_configured && store->source == SOURCE_LINE &&
 			store_line_group(store->corrected.kind ? &store->corrected : &store->host.line, stores->session->common,
 				&group))
 			id_set_add(&groups, &group);
@@ -478,8 +408,10 @@ static void opened(void *self, int status)
 	store_schedule_set_group(&store->stores->schedule, &store->scheduled, &store->host.participant.id);
 	store->opens_alone = false;
 	store->replayed_at = now;
-	if (store->stores->setup->list_fd < 0 || store->backoff > 0)
+	if (store->source == SOURCE_LINE && (store->stores->setup->list_fd < 0 || store->backoff > 0))
 		list_configured(store->stores);
+	if (store->source != SOURCE_LINE)
+		store->stores->setup->on_opened(store->stores->setup->self, store->host.line.generation);
 	if (awaits_expect(store))
 		warn("%s '%s' only joins existing replicas, because of require-expect; to create it, add --expect N to its "
 		     "serve line and restart the daemon",
@@ -528,74 +460,6 @@ static bool may_open(const struct served_store *store)
 			memory_account_room(node_memory_account(runtime_node(stores->session->runtime))) >= OPEN_SIZE);
 }
 
-/* ---- configuration ---- */
-
-static void add(void *self, const struct store_line *line)
-{
-	struct stores *stores = self;
-	struct served_store **slot = &stores->first, *store;
-	struct store_line taken = *line;
-
-	for (; *slot; slot = &(*slot)->next) {
-		store = *slot;
-		if (strcmp(store->host.line.kind, line->kind) != 0 || strcmp(store->host.line.name, line->name) != 0)
-			continue;
-		if (store->is_configured)
-			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
-		store->differs = !store_line_equal(&store->host.line, line);
-		store->conflict = conflict_with(store, &taken);
-		store->is_configured = true;
-		store_line_fini(&store->corrected);
-		if (store->differs && !is_open(store))
-			store->corrected = taken;
-		else
-			store_line_fini(&taken);
-		return;
-	}
-	store = memory_new(sizeof *store);
-	*store = (struct served_store){.host.line = taken, .stores = stores, .is_configured = true};
-	store_schedule_add(&stores->schedule, &store->scheduled);
-	*slot = store;
-}
-
-/* With a key file, the name is not part of a store's id. */
-static void refuse_shared_keys(const struct stores *stores)
-{
-	struct id_table seen = {0};
-
-	for (struct served_store *store = stores->first; store; store = store->next) {
-		struct store_line *line = store->corrected.kind ? &store->corrected : &store->host.line;
-		const struct served_store *other;
-		struct id group;
-
-		if (!store->is_configured || !line->key_path || !store_line_group(line, stores->session->common, &group))
-			continue;
-		other = id_table_get(&seen, &group);
-		if (other)
-			usage_error("--serve: '%s' and '%s' would be one store, because both use the key in '%s' (-k, "
-				    "MOSAIK_GROUP_KEY); give each its own key",
-				other->host.line.name, line->name, line->key_path);
-		id_table_put(&seen, &group, store);
-	}
-	id_table_fini(&seen);
-}
-
-void stores_configure(struct stores *stores, const struct texts *lines)
-{
-	size_t count = 0;
-
-	for (struct served_store *store = stores->first; store; store = store->next)
-		store->is_configured = false;
-	for (size_t i = 0; i < lines->count; i++)
-		serve_line_read(lines->text[i], add, stores);
-	/* Removed stores count too: each stays listed until it has left, which a last replica never does. */
-	for (const struct served_store *store = stores->first; store; store = store->next)
-		count++;
-	if (count >= NODE_LISTED_MAX)
-		usage_error("--serve: a node has at most %u stores, not %zu", NODE_LISTED_MAX - 1, count);
-	refuse_shared_keys(stores);
-}
-
 void stores_apply(struct stores *stores)
 {
 	msec now = runtime_now(stores->session->runtime);
@@ -603,7 +467,7 @@ void stores_apply(struct stores *stores)
 
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		count++;
-		wake(store);
+		stores_wake(store);
 		set_conflict_fault(store);
 		store->removal = (struct group_removal){0};
 		if (store->phase == STORE_SERVED || is_untried(store))
@@ -635,7 +499,7 @@ static bool take_fact(struct served_store *store, msec now, const struct node_fa
 	supervisor_on_fact(store->machine, now, &event);
 	blob_drop(event.bytes);
 	store->active_until = now + ACTIVE_FOR;
-	wake(store);
+	stores_wake(store);
 	return true;
 }
 
@@ -752,6 +616,15 @@ static bool close_store(struct served_store *store, msec now)
 	return false;
 }
 
+bool stores_discard(struct served_store *store, msec now)
+{
+	if (store->phase == STORE_OPENING)
+		return false;
+	store->is_configured = false;
+	store->phase = STORE_OVER;
+	return !close_store(store, now);
+}
+
 static msec store_deadline(const struct served_store *store)
 {
 	msec due = msec_min(supervisor_deadline(store->machine), stream_member_deadline(store->host.stream));
@@ -812,7 +685,7 @@ bool stores_stop(struct stores *stores, msec now)
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		if (store->phase != STORE_SERVED || !store->host.participant.group)
 			continue;
-		wake(store);
+		stores_wake(store);
 		is_done &= participant_handover_turn(&store->host.participant, now);
 		participant_turn(&store->host.participant, now);
 	}
@@ -825,7 +698,7 @@ void stores_drain(struct stores *stores, enum drain_mode mode)
 		return;
 	stores->drain = mode;
 	for (struct served_store *store = stores->first; store; store = store->next) {
-		wake(store);
+		stores_wake(store);
 		if (mode == DRAIN_OFF)
 			store->is_drained = false;
 		if (is_untried(store))
@@ -848,7 +721,7 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 	for (struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
 		const struct store_line *line = &store->host.line;
 
-		wake(store);
+		stores_wake(store);
 		if (store->phase == STORE_SERVED && store->host.participant.group) {
 			if (store->is_configured) /* a removal sends its own probes */
 				group_drain_probe(store->host.participant.group, now, survey->began_at);
@@ -898,49 +771,6 @@ bool stores_are_replaying(struct stores *stores, msec now)
 	return is_replaying;
 }
 
-/* Returns why this replica is not ready, or NULL if it is. */
-static const char *obstacle_of(const struct served_store *store)
-{
-	struct group_status status;
-
-	if (store->phase != STORE_SERVED || !store->host.participant.group)
-		return "is not served";
-	if (participant_faults_lacks_ticket(&store->host.participant))
-		return "is not served: this node has no valid ticket";
-	if (store->host.participant.quarantine.phase == QUARANTINE_WAITING)
-		return "is not served: its data is damaged";
-	if (supervisor_is_down(store->machine))
-		return "has no running state machine";
-	group_status(store->host.participant.group, &status);
-	if (condition_is_disk_fault(status.health.own))
-		return "cannot write to its disk";
-	if (status.health.level == HEALTH_DOWN)
-		return "has no quorum";
-	if (group_role_awaits_replay(store->host.participant.group))
-		return "is replaying its log";
-	if (group_refuses_clients(store->host.participant.group))
-		return "cannot reach its leader";
-	if (group_redirects(store->host.participant.group))
-		return "is served by another history";
-	return readiness_text(group_role_readiness(store->host.participant.group));
-}
-
-bool stores_can_serve(const struct stores *stores, struct buffer *obstacles)
-{
-	size_t before = obstacles->size;
-
-	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
-		const char *obstacle = store->is_configured ? obstacle_of(store) : NULL;
-		char line[ENTRY_NAME_MAX + 64];
-
-		if (!obstacle)
-			continue;
-		snprintf(line, sizeof line, "%s '%s' %s\n", store->host.line.kind, store->host.line.name, obstacle);
-		buffer_append(obstacles, bytes_of_text(line));
-	}
-	return obstacles->size == before;
-}
-
 void stores_stats(struct stores *stores)
 {
 	for (struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
@@ -972,7 +802,7 @@ uint8_t stores_largest_expect(const struct stores *stores)
 	uint8_t largest = stores->setup->expect;
 
 	for (const struct served_store *store = stores->first; store; store = store->next)
-		if (store->host.line.expect > largest)
+		if (store->source == SOURCE_LINE && store->host.line.expect > largest)
 			largest = (uint8_t)store->host.line.expect;
 	return largest;
 }

@@ -1,5 +1,5 @@
 /*
- * stores.h - --serve: the stores of which a bootstrap node runs a replica.
+ * stores.h - the stores of which a bootstrap node runs a replica, for --serve or for the pool.
  *
  *      configured ---> opened ---> served ---> no longer configured: leaves its group, and keeps its data
  *        ^               | fails: a warning, and a retry with backoff
@@ -15,6 +15,9 @@
 #include "cmd/mosaik-bootstrap/key_watch.h"
 #include "cmd/shared/session/session.h"
 
+struct served_store;
+struct store_host;
+struct store_line;
 struct stores;
 
 struct stores_setup {
@@ -22,6 +25,9 @@ struct stores_setup {
 	int list_fd;          /* see configured_stores.h; the owner closes it */
 	uint8_t expect;       /* for lines without --expect; 0: none */
 	bool requires_expect; /* a store without either is only joined */
+	/* A store of stores_add has been opened, or opened again. generation: 0 for the registry. */
+	void (*on_opened)(void *self, uint64_t generation);
+	void *self;
 };
 
 /* data: the data directory. All arguments are borrowed. No store is served yet. */
@@ -49,6 +55,18 @@ bool stores_can_serve(const struct stores *stores, struct buffer *obstacles);
 void stores_stats(struct stores *stores);
 void stores_close(struct stores *stores); /* for session_options.closing */
 
-uint8_t stores_largest_expect(const struct stores *stores); /* 0: no store has --expect */
+uint8_t stores_largest_expect(const struct stores *stores); /* 0: no serve line has --expect */
+size_t stores_count(const struct stores *stores);
+
+/* ---- the registry and placed stores, which a reload leaves alone ---- */
+
+struct served_store *stores_add(struct stores *stores, const struct store_line *line); /* takes the line */
+/* From now on, the placed store never bootstraps, and counts for stores_can_serve. */
+void stores_set_founded(struct served_store *store, msec now);
+/* Closes and frees the store without leaving its group. Returns false, and does nothing, while it is being opened. */
+bool stores_discard(struct served_store *store, msec now);
+struct group *stores_group(const struct served_store *store); /* NULL: it is not served now, or `store` is NULL */
+const struct store_host *stores_host(const struct served_store *store);
+void stores_wake(struct served_store *store); /* call it after any request to its group */
 
 #endif

@@ -25,6 +25,7 @@ struct catalog_row {
 
 subcommand_run list_run;        /* peers, tags, streams */
 subcommand_run groups_run;
+subcommand_run stores_run;
 subcommand_run consumers_run;
 subcommand_run backlog_run;
 subcommand_run metrics_run;

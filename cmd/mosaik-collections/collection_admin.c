@@ -3,6 +3,8 @@
  */
 #include "cmd/mosaik-collections/subcommands.h"
 
+#include "cmd/shared/kinds/placed_line.h"
+
 struct repair collection_repair(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
@@ -11,6 +13,25 @@ struct repair collection_repair(const struct collection_invocation *invocation)
 	return (struct repair){REPAIR_OPTIONS(settings),
 		.store = {collection_kind_name(invocation->kind), invocation->store, settings->key_path, settings->types,
 			.capacity = settings->capacity, .lan = settings->lan}};
+}
+
+int collection_create_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	const struct store_identity identity = collection_repair(invocation).store;
+	struct store_line line = store_line_new(&identity);
+
+	line.wan = settings->wan;
+	line.quota = settings->common.quota;
+	return placed_line_create(&settings->common, line, &settings->placement);
+}
+
+int collection_destroy_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	const struct access_target store = {collection_kind_name(invocation->kind), invocation->store};
+
+	return placement_destroy(&settings->common, &store, settings->id, settings->placement.force);
 }
 
 int collection_status_run(const struct collection_invocation *invocation)

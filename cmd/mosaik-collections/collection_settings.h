@@ -5,6 +5,7 @@
 #ifndef CMD_COLLECTION_SETTINGS_H
 #define CMD_COLLECTION_SETTINGS_H
 
+#include "cmd/shared/client/placement.h"
 #include "cmd/shared/lease/worker_protocol.h"
 #include "cmd/shared/verbs/change_text.h"
 #include "cmd/shared/verbs/verbs.h"
@@ -12,7 +13,7 @@
 #include "cmd/shared/options/vote_settings.h"
 
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
-#define COLLECTION_ROWS_MAX 64
+#define COLLECTION_ROWS_MAX 72
 
 struct worker_settings {
 	uint64_t attempts;             /* 0: not given; UINT64_MAX: inf. It also sets `retries` */
@@ -34,6 +35,7 @@ struct collection_settings {
 	uint64_t expect;
 	uint64_t capacity;             /* pqueue; 0: no limit */
 	struct vote_settings vote;
+	struct placement_settings placement;
 	bool lan;
 	const char *new_key;           /* recover */
 	bool wan;

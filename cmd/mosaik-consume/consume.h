@@ -30,6 +30,7 @@ struct consume_source {
 	enum form_verdict warned_of; /* the last warning about its framing */
 	msec leader_lost_at;
 	struct id replicated; /* the source that is being read; zero: none */
+	struct id group; /* its Raft group; zero: not known */
 	struct group_standing standing; /* see ordered.h */
 	size_t producers_max; /* that were read at the same time */
 	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "cmd/shared/session/refusal.h"
+#include "mesh/discovery/pool_note.h"
 #include "node/delivery.h"
 #include "node/node.h"
 
@@ -15,6 +16,22 @@ static void refuse_option(struct consume *consume, const struct consume_source *
 {
 	report("usage", NULL, "stream '%s' %s", source->name, why);
 	consume_finish(consume, EXIT_USAGE);
+}
+
+static void note_group(const struct consume *consume, struct consume_source *source, const struct id *replica)
+{
+	const struct catalog_peer *peer = catalog_find(node_catalog(consume_node(consume)), replica);
+	struct replica_note note;
+	struct id stream;
+
+	if (peer && id_from_text(source->name, &stream) == OK && replica_note_read(&peer->entry->card, &stream, &note))
+		source->group = note.group;
+}
+
+static bool is_destroyed(const struct consume *consume, const struct consume_source *source)
+{
+	return source->leader >= LEADER_LOST && !id_is_zero(&source->group) &&
+		pool_note_is_destroyed(node_catalog(consume_node(consume)), &source->group);
 }
 
 static void on_subscribed(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
@@ -37,6 +54,7 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		consume_finish(consume, EXIT_UNAVAILABLE);
 	}
 	source->replicated = fact->peer;
+	note_group(consume, source, &fact->replica);
 	replicated_restart_idle(consume, runtime_now(consume->session.runtime));
 	source->leader = LEADER_CONNECTED;
 }
@@ -143,6 +161,9 @@ void replicated_turn(struct consume *consume, msec now)
 		}
 		if (hides_replicas(consume, source)) {
 			refuse_option(consume, source, HAS_ONE_SOURCE);
+		} else if (is_destroyed(consume, source)) {
+			report("destroyed", NULL, "stream '%s' was destroyed", source->name);
+			consume_finish(consume, EXIT_UNAVAILABLE);
 		} else if (now >= fails_at(consume, source)) {
 			report("no-leader", NULL,
 				"stream '%s' had no reachable leader within the wait (-w), or awaits a restore", source->name);

@@ -12,11 +12,13 @@
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_expiry.h"
+#include "stores/pool/pool_record.h"
 #include "stores/values/document.h"
 
 #define WAIT_MAX 600000 /* msec */
 #define ELEMENTS_MAX 65536
 #define OFFSET_MAX (UINT64_C(1) << 53)
+#define QUOTA_MIN 65536 /* bytes, as for --quota */
 #define BASE64_SUFFIX "_b64"
 
 static const struct api_rule rules[API_MEMBERS] = {
@@ -71,6 +73,15 @@ static const struct api_rule rules[API_MEMBERS] = {
 	[API_REVISION] = {"revision", SYNTAX_NUMBER, 0, OFFSET_MAX},
 	[API_IF_REVISION] = {"if_revision", SYNTAX_NUMBER, 0, OFFSET_MAX},
 	[API_REVISIONS] = {"revisions", SYNTAX_FLAG, 1, 1},
+	[API_TYPES] = {"types", SYNTAX_TEXT, 0, 0},
+	[API_CAPACITY] = {"capacity", SYNTAX_NUMBER, 1, OFFSET_MAX},
+	[API_QUOTA] = {"quota", SYNTAX_NUMBER, QUOTA_MIN, OFFSET_MAX},
+	[API_KEEP] = {"keep", SYNTAX_DURATION, 1, OFFSET_MAX},
+	[API_KEEP_BYTES] = {"keep_bytes", SYNTAX_NUMBER, 1, OFFSET_MAX},
+	[API_ATTEMPTS] = {"attempts", SYNTAX_NUMBER, 1, UINT32_MAX},
+	[API_REPLICAS] = {"replicas", SYNTAX_NUMBER, 1, POOL_HOSTS_MAX},
+	[API_ON] = {"on", SYNTAX_TEXT, 0, 0},
+	[API_FORCE] = {"force", SYNTAX_FLAG, 1, 1},
 };
 
 static const struct {

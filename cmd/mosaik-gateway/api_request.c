@@ -156,6 +156,11 @@ void api_request_fini(struct api_request *request)
 	buffer_fini(&request->object);
 }
 
+bool api_request_places(const struct api_request *request)
+{
+	return request->action == API_DO_CREATE || request->action == API_DO_DESTROY;
+}
+
 bool api_request_waits(const struct api_request *request)
 {
 	return request->action == API_DO_WATCH || request->member[API_WAIT].number > 0;

@@ -26,6 +26,7 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 void api_request_select_json(struct api_request *request); /* sets `framing`; no effect on a watch */
 void api_request_fini(struct api_request *request);
 
+bool api_request_places(const struct api_request *request); /* `create` or `destroy` */
 bool api_request_waits(const struct api_request *request); /* a watch, or a request with `wait` */
 bool api_request_needs_snapshot(const struct api_request *request); /* a list, or a `get` of several entries */
 

@@ -6,14 +6,18 @@
 #include <string.h>
 
 #include "cmd/shared/options/options.h"
+#include "mesh/discovery/group_name.h"
 
-#define ROUTES_MAX 32 /* of one kind */
+#define ROUTES_MAX 40 /* of one kind */
 #define WATCH_OPTIONS (API_BIT(API_INITIAL) | API_BIT(API_CURSOR))
 #define PUBLISHER_OPTIONS (API_BIT(API_PUBLISHER) | API_BIT(API_NUMBER) | API_BIT(API_AFTER))
 #define MARK_OPTIONS (API_BIT(API_AS) | API_BIT(API_NUMBER_BY) | API_BIT(API_AFTER_MARK))
 #define FILTERS (API_BIT(API_KEY) | API_BIT(API_PREFIX))
 #define RANGE_OPTIONS (API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_COUNT) | API_BIT(API_RUN))
 #define LEASE_OPTIONS (API_BIT(API_WAIT) | API_BIT(API_LEASE_TTL))
+#define PLACEMENT_OPTIONS (API_BIT(API_REPLICAS) | API_BIT(API_ON))
+#define STORE_OPTIONS (PLACEMENT_OPTIONS | API_BIT(API_TYPES) | API_BIT(API_QUOTA))
+#define CREATE_SUMMARY "Create the store in the pool. The gateway needs --allow-create."
 #define WATCH_SUMMARY "Stream the changes, one per line, without end."
 #define RENEW_SUMMARY "Extend a lease by its length."
 
@@ -49,6 +53,12 @@ static const struct api_extra {
 	{"stream", "read", API_DO_READ, API_GIVES_RECORDS, {0, RANGE_OPTIONS | API_BIT(API_WAIT)}, "Read a range of records."},
 	{"stream", "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the retained offsets."},
 	{"stream", "mark", API_DO_MARK, API_GIVES_MARK, {API_BIT(API_AS), 0}, "Return the highest number of a publisher."},
+	{"map vec set cell once", "create", API_DO_CREATE, API_GIVES_DONE, {0, STORE_OPTIONS}, CREATE_SUMMARY},
+	{"pqueue", "create", API_DO_CREATE, API_GIVES_DONE, {0, STORE_OPTIONS | API_BIT(API_CAPACITY)}, CREATE_SUMMARY},
+	{"stream", "create", API_DO_CREATE, API_GIVES_DONE,
+		{0, PLACEMENT_OPTIONS | API_BIT(API_KEEP) | API_BIT(API_KEEP_BYTES) | API_BIT(API_ATTEMPTS)}, CREATE_SUMMARY},
+	{"map vec set cell once pqueue stream", "destroy", API_DO_DESTROY, API_GIVES_DONE, {0, API_BIT(API_FORCE)},
+		"Delete a placed store. The gateway needs --allow-create."},
 };
 
 /* The options of the command line that a request can have too. */
@@ -91,6 +101,8 @@ enum api_member api_operand_member(const struct verb *verb, size_t position)
 
 const char *api_kind_name(unsigned kind)
 {
+	if (kind == API_REGISTRY)
+		return REGISTRY_KIND;
 	return kind == API_LOCK ? "lock" : kind == API_STREAM ? "stream" : collection_kind_name(kind);
 }
 

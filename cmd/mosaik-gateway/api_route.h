@@ -11,6 +11,7 @@
 #define API_LOCK COLLECTION_KINDS
 #define API_STREAM (COLLECTION_KINDS + 1)
 #define API_KINDS (COLLECTION_KINDS + 2)
+#define API_REGISTRY API_KINDS /* only channels have this kind */
 
 enum api_action {
 	API_DO_VERB, /* a verb of verbs.h, unless another action applies */
@@ -31,6 +32,8 @@ enum api_action {
 	API_DO_READ,
 	API_DO_INFO,
 	API_DO_MARK,
+	API_DO_CREATE,
+	API_DO_DESTROY,
 	API_ACTIONS
 };
 

@@ -78,7 +78,7 @@ static void start_client(struct channel *channel)
 			.network = &common->network},
 		.key = is_public ? group_key(common, target.kind, target.name, NULL) : pool->key[channel->key],
 		.is_key_public = is_public,
-		.policy = channel->kind == API_LOCK ? NULL : rule_policy(common),
+		.policy = channel->kind == API_LOCK || channel->kind == API_REGISTRY ? NULL : rule_policy(common),
 		.has_deadline = true,
 		.writes = writes,
 		.has_session = writes && channel->kind != API_STREAM};

@@ -90,6 +90,8 @@ void channel_error_of(const struct channel *channel, struct group_outcome outcom
 		api_fail(out, 503, "no-peer", "the gateway has found no node of its network");
 	else if (outcome.cause == CAUSE_UNLISTED && channel->kind == API_LOCK)
 		api_fail(out, 503, "no-keeper", "no lock server can be reached: run mosaik-bootstrap on a fixed port");
+	else if (outcome.cause == CAUSE_UNLISTED && channel->kind == API_REGISTRY)
+		api_fail(out, 503, "missing", "no daemon of the pool can be reached: run mosaik-bootstrap with --pool");
 	else
 		api_fail(out, row->status, row->word ? row->word : error_name(outcome.reason), "%s%s%s%s", row->before, subject,
 			row->after, detail);

@@ -32,6 +32,8 @@ static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_READ] = &handler_read,
 	[API_DO_INFO] = &handler_read,
 	[API_DO_MARK] = &handler_mark,
+	[API_DO_CREATE] = &handler_placement,
+	[API_DO_DESTROY] = &handler_placement,
 };
 
 static bool is_post(const struct http_request *request)
@@ -119,11 +121,13 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 {
 	const struct access_target target = channel_target(request->kind, request->name);
 	const struct access *access = node_access(gateway->catalog.node);
-	enum access_verb verb = request->writes ? ACCESS_WRITE : ACCESS_READ;
+	enum access_verb verb = api_request_places(request) ? ACCESS_SERVE : request->writes ? ACCESS_WRITE : ACCESS_READ;
 	char permission[PERMISSION_TEXT_SIZE];
 
 	if (request->writes && gateway->settings.read_only)
 		return api_fail(error, 403, "not-allowed", "the gateway runs with --read-only");
+	if (api_request_places(request) && !gateway->settings.allows_create)
+		return api_fail(error, 403, "not-allowed", "the gateway runs without --allow-create");
 	if (access_may(access, verb, &target) ||
 		((request->action == API_DO_INFO || request->action == API_DO_MARK) &&
 			access_may(access, ACCESS_WRITE, &target)))

@@ -13,6 +13,7 @@ static const struct option_row rows[] = {
 	{0, "token-file", OPTION_TEXT, FIELD(token_path, const char *), "FILE", NULL,
 		"require the bearer token in FILE; needed for TCP"},
 	{0, "read-only", OPTION_FLAG, FIELD(read_only, bool), NULL, NULL, "refuse writes, claims and locks"},
+	{0, "allow-create", OPTION_FLAG, FIELD(allows_create, bool), NULL, NULL, "let callers create and destroy stores"},
 	{0, "plaintext", OPTION_FLAG, FIELD(plaintext, bool), NULL, NULL, "allow an address other than loopback, without TLS"},
 	{0, "max-requests", OPTION_POSITIVE, FIELD(requests_max, uint64_t), "N", NULL, "allow N open requests (default 2048)"},
 	{0, "log-requests", OPTION_FLAG, FIELD(logs_requests, bool), NULL, NULL, "log each request on stderr"},
@@ -28,6 +29,8 @@ static void check(const void *self)
 
 	if (settings->common.timeout == 0 || settings->common.timeout > TIMEOUT_MAX)
 		usage_error("-W is the timeout of each request, and must be between 1ms and 1h");
+	if (settings->allows_create && (settings->read_only || settings->keys.count > 0))
+		usage_error("--allow-create cannot be combined with --read-only or -k");
 	if (settings->requests_max > REQUESTS_MAX)
 		usage_error("--max-requests can be at most %d; run several gateways", REQUESTS_MAX);
 }

@@ -9,6 +9,7 @@
 #include "core/base/memory.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/channel_error.h"
+#include "mesh/discovery/group_name.h"
 
 #define SEARCH_INTERVAL 500 /* msec */
 
@@ -314,8 +315,11 @@ static enum channel_use use_of(const struct api_request *request)
 
 void task_reconnect(struct task *task)
 {
+	static const struct api_request registry = {.kind = API_REGISTRY, .name = REGISTRY_NAME};
+	const struct api_request *target = api_request_places(&task->request) ? &registry : &task->request;
+
 	channel_leave(&task->user);
-	channel_join(&task->runner->channels, &task->request, use_of(&task->request), &task->user);
+	channel_join(&task->runner->channels, target, use_of(target), &task->user);
 	task->phase = TASK_CONNECTING;
 	task_extend(task);
 	task_wake_at(task, 0);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "mesh/discovery/group_name.h"
 #include "cmd/shared/host/archive_load.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
@@ -18,6 +19,8 @@ struct repair invocation_repair(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
 
+	if (settings->subject == SUBJECT_POOL)
+		return (struct repair){REPAIR_OPTIONS(settings), .store = {REGISTRY_KIND, REGISTRY_NAME}};
 	return (struct repair){REPAIR_OPTIONS(settings),
 		.store = {"group", invocation->group, settings->key_path, .machine = settings->machine, .lan = settings->lan}};
 }

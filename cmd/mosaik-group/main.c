@@ -43,8 +43,12 @@ static int run(struct group_settings *settings, int count, char **operand)
 		usage_error("recover takes --grace only with --locks");
 	if ((route->endless || settings->follow) && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;
-	if (settings->locks && count > 1)
-		usage_error("unexpected operand '%s': --locks replaces the group name", operand[1]);
+	if (settings->locks && settings->subject == SUBJECT_POOL)
+		usage_error("--locks and --pool exclude each other");
+	if ((settings->locks || settings->subject == SUBJECT_POOL) && count > 1)
+		usage_error("unexpected operand '%s': --%s replaces the group name", operand[1], settings->locks ? "locks" : "pool");
+	if (settings->subject == SUBJECT_POOL)
+		return route->run(&invocation);
 	if (settings->locks)
 		return route->run == recover_run ? lock_recover_run(settings) : route->run(&invocation);
 	if (route->run == lock_run)

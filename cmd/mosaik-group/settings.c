@@ -54,6 +54,8 @@ static const struct option_row rows[] = {
 	{0, "grace", OPTION_DURATION, FIELD(given_grace, msec), "DUR", NULL, "wait DUR between SIGTERM and SIGKILL (default 5s)"},
 	{0, "expired", OPTION_FLAG, FIELD(expired, bool), NULL, NULL, "list the locks in a grace period instead"},
 	{0, "locks", OPTION_FLAG, FIELD(locks, bool), NULL, NULL, "act on the lock servers instead of a GROUP"},
+	{0, "pool", OPTION_VARIANT_1, FIELD(subject, enum group_subject), NULL, NULL,
+		"act on the pool's registry instead of a GROUP"},
 	{.name = NULL}
 };
 
@@ -99,7 +101,7 @@ static const struct group_row subcommands[] = {
 		.page = "Print the committed commands."},
 		log_run, GROUP_ALONE, false},
 	{{"status", "GROUP|--locks", "print the leader, term and fault tolerance",
-		.options = "history id require-ticket local follow locks columns",
+		.options = "history id require-ticket local follow locks pool columns",
 		.page = "Print the leader, term, index and fault tolerance, as one member sees them."},
 		status_run, GROUP_ALONE, false},
 	{{"dump", "--archive FILE", "print the commands in an archive",
@@ -107,11 +109,11 @@ static const struct group_row subcommands[] = {
 		.page = "Print the commands in the file that --archive names. No member needs to run."},
 		dump_run, GROUP_NOT_NAMED, false},
 	{{"resolve", "GROUP --discard HISTORY", "end a split brain",
-		.options = "discard id require-ticket",
+		.options = "discard id require-ticket pool",
 		.page = "End a split brain by discarding the history that --discard names."},
 		resolve_run, GROUP_ALONE, false},
 	{{"members", "GROUP|--locks", "list the members",
-		.options = "history id require-ticket local follow locks columns",
+		.options = "history id require-ticket local follow locks pool columns",
 		.page = "List the members, with their roles and whether they are up."},
 		members_run, GROUP_ALONE, false},
 	{{"leader", "GROUP", "print the leader",

@@ -9,6 +9,8 @@
 
 #define TIMEOUT_DEFAULT 5000   /* msec for a whole question, unless -W is given */
 
+enum group_subject { SUBJECT_GROUP, SUBJECT_POOL };   /* of status, members and resolve */
+
 struct group_settings {
 	struct common common;
 	const char *key_path;
@@ -46,6 +48,7 @@ struct group_settings {
 	bool leader;                   /* wait */
 	bool try;                      /* lock */
 	bool expired;                  /* locks: list those in a grace period */
+	enum group_subject subject;
 	bool locks;                    /* status, members, recover: the lock group instead of GROUP */
 	bool forget_keepers;           /* lock */
 };

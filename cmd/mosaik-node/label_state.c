@@ -7,6 +7,8 @@
 
 #include "cmd/shared/values/values.h"
 #include "consensus/state/log_state.h"
+#include "mesh/discovery/group_name.h"
+#include "stores/pool/registry.h"
 #include "streams/replica/stream_state.h"
 
 struct state label_state_new(const struct store_label *label)
@@ -21,6 +23,8 @@ struct state label_state_new(const struct store_label *label)
 		return log_state_named(*machine ? machine : NULL);
 	if (strcmp(kind, STREAM_KIND) == 0)
 		return stream_state_new();
+	if (strcmp(kind, REGISTRY_KIND) == 0)
+		return registry_new();
 	snprintf(listed, sizeof listed, "%s any %s%s%s", kind, label->value[STORE_LABEL_TYPES], *capacity ? " " : "", capacity);
 	return values_read_listed(bytes_of_text(listed), &shape, &name) == OK ? collection_new(&shape) : (struct state){0};
 }

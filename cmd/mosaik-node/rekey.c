@@ -61,6 +61,7 @@ static struct id group_of(const struct id *network, const struct store_label *la
 	struct group_terms terms = participant_terms(&common,
 		&(struct participant_options){.kind = label->value[STORE_LABEL_KIND],
 			.name = label->value[STORE_LABEL_NAME],
+			.generation = store_label_generation(label),
 			.lan = label->value[STORE_LABEL_LAN][0] != '\0'});
 
 	if (!state.ops)

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "mesh/discovery/pool_note.h"
 #include "io/os/disk_wait.h"
 #include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-produce/collector.h"
@@ -325,6 +326,12 @@ static msec deadline(const struct publication *self, msec now)
 	return self->has_ended ? first : msec_min(first, file_input_deadline(&self->file_input));
 }
 
+/* A spool holds its records for the stream's successor. */
+static bool is_destroyed(const struct publication *self)
+{
+	return !self->settings->data && remote_is_destroyed(self->remote);
+}
+
 /* Prints the reason if it is an error. */
 static bool is_over(struct publication *self, msec now)
 {
@@ -347,6 +354,10 @@ static bool is_over(struct publication *self, msec now)
 		if (self->input_status == EXIT_YES)
 			appender_end_input(&self->forwarder.appender);
 		return self->signal != 0 || now >= self->stop_at || appender_finish(&self->forwarder.appender, now);
+	}
+	if (is_destroyed(self)) {
+		report("destroyed", NULL, "stream '%s' was destroyed", self->stream);
+		return true;
 	}
 	if (now < msec_min(self->stop_at, gives_up_at(self)))
 		return false;
@@ -513,6 +524,8 @@ static int finish(struct publication *self, msec now)
 	int status = self->input_status != EXIT_YES ? self->input_status : status_of[outcome.verdict];
 	if (self->is_refused && (status == EXIT_YES || status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY))
 		status = EXIT_REFUSED;
+	if (self->input_status == EXIT_YES && is_destroyed(self) && (status != EXIT_YES || !self->has_ended))
+		status = EXIT_UNAVAILABLE;
 	if (self->settings->as)
 		numbered_report(&self->forwarder, self->settings, self->stream, status == EXIT_YES && self->signal == 0);
 	else if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
@@ -531,10 +544,12 @@ static int finish(struct publication *self, msec now)
 
 int replicated_run(const struct produce_settings *settings, const char *stream)
 {
+	static const char *const subjects[] = {POOL_DESTROYED_SUBJECT, NULL};
 	struct publication self = {.settings = settings, .stream = stream, .common = settings->common, .warned_of = MSEC_NEVER};
 	struct remote_wanted wanted = {.common = &self.common,
 		.kind = "stream",
 		.name = stream,
+		.subjects = subjects,
 		.permission = ACCESS_WRITE,
 		.waiting = settings->data ? WAITS_FOR_GROUP : WAITS_FOR_FAILOVER,
 		.is_brief = settings->message && !settings->data};

@@ -82,7 +82,7 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 	holders->spool_id = id_derive(&holders->stream, bytes_of(identity->byte, ID_SIZE));
 	holders->has_follower = files->follower != NULL;
 	if (settings->common.identity_path && !settings->replicated) {
-		struct known_origin origin = {spool_holders_add_origin(holders, wall), true};
+		struct known_origin origin = {spool_holders_add_origin(holders, wall), .is_on_disk = true};
 
 		if (disk)
 			known_publish_origin(report->node, runtime_now(files->runtime), &holders->stream, origin);

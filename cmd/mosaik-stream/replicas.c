@@ -1,8 +1,9 @@
 /* replicas.c - the subcommands that a stream shares with the other kinds; see host_loop.h and repair.h. */
 #include "cmd/mosaik-stream/replicas.h"
 
-#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/kinds/host_loop.h"
+#include "cmd/shared/kinds/placed_line.h"
 #include "cmd/shared/kinds/repair.h"
 
 static struct repair repair_of(const struct stream_invocation *invocation)
@@ -10,6 +11,27 @@ static struct repair repair_of(const struct stream_invocation *invocation)
 	const struct stream_settings *settings = invocation->settings;
 
 	return (struct repair){REPAIR_OPTIONS(settings), .store = {STREAM_KIND, invocation->name, .lan = settings->lan}};
+}
+
+int replicas_create(const struct stream_invocation *invocation)
+{
+	const struct stream_settings *settings = invocation->settings;
+	const struct stream_retention retention = settings->keep.count > 0 ? retention_text_parse(&settings->keep)
+									   : STREAM_KEEP_ALL;
+	const struct store_identity identity = repair_of(invocation).store;
+	struct store_line line = store_line_new(&identity);
+
+	line.stream = (struct stream_member_options){retention, settings->retry};
+	line.wan = settings->wan;
+	return placed_line_create(&settings->common, line, &settings->placement);
+}
+
+int replicas_destroy(const struct stream_invocation *invocation)
+{
+	const struct stream_settings *settings = invocation->settings;
+
+	return placement_destroy(&settings->common, &(struct access_target){STREAM_KIND, invocation->name}, settings->id,
+		settings->placement.force);
 }
 
 int replicas_serve(const struct stream_invocation *invocation)

@@ -4,6 +4,8 @@
 
 #include "cmd/mosaik-stream/settings.h"
 
+int replicas_create(const struct stream_invocation *invocation);
+int replicas_destroy(const struct stream_invocation *invocation);
 int replicas_serve(const struct stream_invocation *invocation);
 int replicas_status(const struct stream_invocation *invocation);
 int replicas_members(const struct stream_invocation *invocation);

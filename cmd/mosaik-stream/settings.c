@@ -14,6 +14,9 @@ static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL, "retain a size, a time, one of each, or all"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new stream with N replicas"},
+	{0, "replicas", OPTION_POSITIVE, FIELD(placement.replicas, uint64_t), "N", NULL, "place 1, 3 or 5 replicas"},
+	{0, "on", OPTION_TEXT, FIELD(placement.tag, const char *), "TAG", NULL, "use only hosts with this tag"},
+	{0, "force", OPTION_FLAG, FIELD(placement.force, bool), NULL, NULL, "also delete its data"},
 	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", NULL, "fail a record after N attempts (default 5)"},
 	{0, "memory-limit", OPTION_LIMIT, FIELD(common.memory_limit, uint64_t), "SIZE", NULL,
 		"assume this memory limit, or none"},
@@ -36,6 +39,9 @@ static const struct option_row rows[] = {
 };
 
 static const struct stream_row subcommands[] = {
+	{{"create", "STREAM", "create a stream in the pool", .options = "keep replicas on retry lan wan"}, replicas_create, 1,
+		1},
+	{{"destroy", "STREAM", "delete a placed stream on all hosts", .options = "force id"}, replicas_destroy, 1, 1},
 	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote reader wan memory-limit"},
 		replicas_serve, 1, 1},
 	{{"info", "STREAM", "print the offsets, size and retention", .options = "local columns id"}, verbs_info, 1, 1},
@@ -68,7 +74,7 @@ static const struct stream_row subcommands[] = {
 	{.row.name = NULL},
 };
 
-static const char *const examples[] = {"mosaik-stream serve orders --keep 7d --expect 3 --data orders.d", NULL};
+static const char *const examples[] = {"mosaik-stream create orders --keep 7d", NULL};
 
 const struct command command = {.name = "mosaik-stream",
 	.usage = "[options] SUBCOMMAND STREAM",

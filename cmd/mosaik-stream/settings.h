@@ -2,6 +2,7 @@
 #ifndef STREAM_SETTINGS_H
 #define STREAM_SETTINGS_H
 
+#include "cmd/shared/client/placement.h"
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/options/vote_settings.h"
 
@@ -11,6 +12,7 @@ struct stream_settings {
 	const char *data, *id, *history, *new_key, *discard, *archive;
 	uint64_t expect, retry, from;
 	struct vote_settings vote;
+	struct placement_settings placement;
 	bool lan, wan, from_survivors, local, follow;
 };
 

@@ -8,7 +8,7 @@
 #include "core/base/minmax.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
-#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/options/retention_text.h"
 #include "streams/replica/stream_state.h"
 #include "core/wire/cbor.h"
 

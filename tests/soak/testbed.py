@@ -1,4 +1,4 @@
-"""Hosts in network namespaces, for `lifecycle`, `health` and `many`.
+"""Hosts in network namespaces, for the soaks that need several hosts.
 
 Each host has its own address, host name and disk. Its daemon gets the configuration of mosaik-operations(7), and the
 environment of the packaged service.
@@ -100,10 +100,11 @@ class Status:
 
 
 class Host:
-    def __init__(self, network: "Network", name: str, build: Path) -> None:
+    def __init__(self, network: "Network", name: str, build: Path, disk_size: str = "64m") -> None:
         self.network = network
         self.name = name
         self.build = build      # the installed version
+        self.settings: list[str] = []       # more lines of its configuration
         self.address = address_of(name)
         self.directory = network.directory / name
         self.disk = self.directory / "disk"
@@ -113,7 +114,7 @@ class Host:
         (self.directory / "service").mkdir(mode=0o750)
         (self.directory / "net").touch()
         (self.directory / "uts").touch()
-        system("mount", "-t", "tmpfs", "-o", "size=64m,mode=750", "disk", self.disk)
+        system("mount", "-t", "tmpfs", "-o", f"size={disk_size},mode=750", "disk", self.disk)
         system("unshare", *self.enter[1:], "hostname", name)
         system(*self.enter, "ip", "link", "add", "eth0", "type", "veth", "peer", "name", f"to-{name}", "netns", network.switch)
         system(*self.enter, "sh", "-ec", f"ip addr add {self.address}/24 dev eth0; ip link set eth0 up; ip link set lo up")
@@ -161,7 +162,7 @@ class Host:
 
     def start(self) -> None:
         lines = [f"network-file {self.network.secret}", "bind *:6677", *(f"peer {peer}" for peer in self.network.peers()),
-                 "metrics 9464", *(f"serve {store}" for store in self.network.serve_lines)]
+                 "metrics 9464", *self.settings, *(f"serve {store}" for store in self.network.serve_lines)]
         (self.directory / "mosaik.conf").write_text("\n".join(lines) + "\n")
         self.network.note(f"{self.name}: start")
         self.daemon = self.spawn("daemon.log", "mosaik-bootstrap", "--config", f"{self.directory}/mosaik.conf",
@@ -192,6 +193,9 @@ class Host:
         addresses = ", ".join(sender.address for sender in senders)
         system(*self.enter, "nft", "add table ip cut; add chain ip cut in { type filter hook input priority 0; }; "
                f"add rule ip cut in ip saddr {{ {addresses} }} drop")
+
+    def accept_packets(self) -> None:
+        system(*self.enter, "nft", "delete table ip cut")
 
     def fill_disk(self, client: "Host", store: str) -> None:
         """Fill the disk, and write more to the map than the replica can have allocated in advance."""

@@ -20,6 +20,7 @@
 #include "cmd/shared/options/shared_key.h"
 #include "cmd/shared/session/refusal.h"
 #include "io/local/local.h"
+#include "mesh/discovery/pool_note.h"
 
 /* ---- the event loop ---- */
 
@@ -153,6 +154,12 @@ const char *remote_outage(const struct remote *remote)
 		return NULL;
 	return found->has_other ? "no replica answers; one with other types or another capacity needs a restart of this command"
 				: "no replica answers";
+}
+
+bool remote_is_destroyed(const struct remote *remote)
+{
+	return remote->client.state != MEMBER_CONNECTED && remote->client.connections > 0 &&
+		pool_note_is_destroyed(remote_catalog(remote), &remote->client.last_group);
 }
 
 bool remote_is_cancelled(const struct remote *remote)

@@ -153,6 +153,8 @@ bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
 int remote_print(struct remote *remote, struct bytes data);
 /* Returns why the client has had no member for several seconds, as a static text, or NULL. */
 const char *remote_outage(const struct remote *remote);
+/* Whether the client has lost a store that the pool has destroyed. It needs POOL_DESTROYED_SUBJECT among its subjects. */
+bool remote_is_destroyed(const struct remote *remote);
 bool remote_is_cancelled(const struct remote *remote);
 /* If the client is waiting because a ticket was refused, prints that error and returns true. */
 bool remote_report_refusal(struct remote *remote);

@@ -8,6 +8,7 @@
 
 #include "client/survey/upgrade.h"
 #include "cmd/shared/client/isolation.h"
+#include "cmd/shared/client/placement.h"
 #include "cmd/shared/session/refusal.h"
 #include "node/known_stores.h"
 
@@ -106,6 +107,12 @@ static const char *creation_advice(const struct remote *remote, char out[REMOTE_
 	const struct remote_wanted *wanted = &remote->wanted;
 	size_t daemons = 0;
 
+	if (placement_has_registry(catalog_client_catalog(&remote->catalog)) && strcmp(wanted->kind, "group") != 0 &&
+		!wanted->key_path) {
+		snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, run 'mosaik %s create %s'", wanted->kind, wanted->kind,
+			wanted->name);
+		return out;
+	}
 	CATALOG_EACH (peer, catalog_client_catalog(&remote->catalog))
 		daemons += known_is_daemon(&peer->entry->card) && (peer->entry->card.skills & SKILL_DURABLE) != 0;
 	if (daemons == 0)

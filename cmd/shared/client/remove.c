@@ -14,6 +14,7 @@
 #include "cmd/shared/client/tour.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/shared/options/group_key.h"
+#include "stores/pool/pool_request.h"
 
 /* All times are in msec. */
 #define SILENCE_WAIT 15000  /* for a leader to notice that a voter has stopped */
@@ -151,6 +152,31 @@ static void step(void *self, struct tour_group *group)
 	}
 }
 
+/* Placed stores then no longer wait for these hosts. The registry refuses a request that would change nothing. */
+static void update_registry(struct remove_run *run, struct tour_group *registry, const struct id *peer)
+{
+	struct buffer command = {0};
+	enum error error = OK;
+
+	pool_request_encode(&(struct pool_request){.verb = POOL_REMOVE_HOST, .peer = *peer}, &command);
+	while (error != ERROR_BUSY && registry->state == STORE_FINISHED) {
+		error = tour_ask(&run->tour, registry,
+			(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)});
+		if (error != OK && error != ERROR_BUSY && registry->state == STORE_FINISHED &&
+			!(tour_pause(&run->tour) && tour_refresh(&run->tour, registry)))
+			registry->state = STORE_PENDING;
+	}
+	buffer_fini(&command);
+}
+
+static void update_registries(struct remove_run *run)
+{
+	for (size_t i = 0; i < run->tour.groups.count; i++)
+		for (size_t n = 0; strcmp(tour_at(&run->tour, i)->kind, REGISTRY_KIND) == 0 && n < run->removal.named.count;
+			n++)
+			update_registry(run, tour_at(&run->tour, i), &run->removal.named.slot[n].key);
+}
+
 static int report_group(const struct remove_run *run, const struct tour_group *group)
 {
 	if (group->state == STORE_FAILED) {
@@ -230,6 +256,7 @@ static int remove_peer(struct remove_run *run)
 	if (status != EXIT_YES)
 		return status;
 	tour_repeat(&run->tour, step, run);
+	update_registries(run);
 	status = run->tour.search.client->over != 0 ? run->tour.search.client->over : report_groups(run);
 	for (size_t i = 0; i < run->tour.groups.count; i++)
 		had_vote |= tour_at(&run->tour, i)->was_asked;

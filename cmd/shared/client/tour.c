@@ -57,6 +57,8 @@ static void add_group(struct tour *tour, const struct id *id, const char *listed
 	snprintf(name, sizeof group->name, "%.*s", (int)read.name.size, (const char *)read.name.data);
 	if (strcmp(kind, "locks") == 0)
 		snprintf(group->title, sizeof group->title, "the lock group");
+	else if (strcmp(kind, REGISTRY_KIND) == 0)
+		snprintf(group->title, sizeof group->title, "the pool's registry");
 	else
 		snprintf(group->title, sizeof group->title, "%.8s '%s'", kind, name);
 	group->key = memory_new((count + 1) * sizeof *group->key);

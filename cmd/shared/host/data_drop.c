@@ -27,6 +27,7 @@ struct drop_search {
 	const struct data_drop *drop;
 	struct id group[2]; /* the first matches */
 	size_t count;
+	bool is_placed; /* one of them */
 };
 
 /* A directory may hold stores of several networks or keys under one name. The label has neither, but the id depends on both. */
@@ -49,8 +50,10 @@ static void on_store(void *self, const struct id *group, const struct store_labe
 {
 	struct drop_search *search = self;
 
-	if (is_wanted(search->drop, group, label) && search->count < 2)
-		search->group[search->count++] = *group;
+	if (!is_wanted(search->drop, group, label) || search->count == 2)
+		return;
+	search->group[search->count++] = *group;
+	search->is_placed |= store_label_generation(label) != 0;
 }
 
 static bool is_same_file(const char *a, const char *b)
@@ -104,8 +107,7 @@ static void note_stream(void *has_stream, const struct id *group, const struct s
 	*(bool *)has_stream |= strcmp(label->value[STORE_LABEL_KIND], STREAM_KIND) == 0;
 }
 
-/* The last stream of a directory takes the reserve with it. Returns 0 or errno. */
-static int drop_files(const char *directory, const struct id *group)
+int data_drop_files(const char *directory, const struct id *group)
 {
 	char reserve[PATH_MAX];
 	bool has_stream = false;
@@ -125,9 +127,9 @@ static int drop_unless_configured(const struct data_drop *drop, const char *dire
 
 	id_format(group, id);
 	if (snprintf(path, sizeof path, "%s/%s", directory, id) >= (int)sizeof path || access(path, F_OK) != 0)
-		return drop_files(directory, group); /* removes the remains of an interrupted drop */
+		return data_drop_files(directory, group); /* removes the remains of an interrupted drop */
 	if (is_drained(drop))
-		return drop_files(directory, group);
+		return data_drop_files(directory, group);
 	enum configured_by by = configured_stores_find(directory, &store, config);
 	if (by == CONFIGURED_BY_DAEMON)
 		refuse_served(drop);
@@ -145,7 +147,7 @@ static int drop_unless_configured(const struct data_drop *drop, const char *dire
 			"%s '%s' had a serve line in '%s', which cannot be read; restore that file without the line, or create "
 			"an empty one. Nothing was changed",
 			drop->kind, drop->name, config);
-	return drop_files(directory, group);
+	return data_drop_files(directory, group);
 }
 
 /* Returns 0 or errno. */
@@ -170,6 +172,15 @@ static int drop_in(const struct data_drop *drop, const char *directory)
 		fail(EXIT_USAGE, "ambiguous", NULL,
 			"'%s' has several stores named '%s', such as %s and %s: choose one with --id", directory, drop->name,
 			id[0], id[1]);
+	}
+	if (search.count == 1 && search.is_placed) {
+		error = data_drop_files(directory, &search.group[0]);
+		if (error == EBUSY)
+			fail(EXIT_TEMPORARY, "in-use", NULL,
+				"%s '%s' is placed by the pool: use destroy, or stop the daemon to drop only this copy. "
+				"Nothing was changed",
+				drop->kind, drop->name);
+		return error;
 	}
 	if (search.count == 1)
 		return drop_unless_configured(drop, directory, &search.group[0]);

@@ -22,5 +22,7 @@ struct data_drop {
 
 /* Blocks. On failure, prints an error and exits. */
 void data_drop(const struct data_drop *drop);
+/* Blocks; any thread may call it. The last stream of a directory takes the reserve with it. Returns 0 or errno. */
+int data_drop_files(const char *directory, const struct id *group);
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "cmd/shared/host/data_label.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,6 +53,8 @@ void data_label_of(const struct participant_options *options, struct store_label
 	store_label_set(out, STORE_LABEL_KEY, bytes_of_text(options->key_path ? "yes" : ""));
 	if (options->policy)
 		set_rules(options->policy, out);
+	if (options->generation != 0)
+		snprintf(out->value[STORE_LABEL_GENERATION], STORE_LABEL_VALUE_SIZE, "%" PRIu64, options->generation);
 	if (strcmp(options->kind, "group") == 0)
 		set_sm_id(options, out);
 }
@@ -108,7 +111,12 @@ int data_label_report(const struct participant_options *options, const struct st
 	char group[ID_TEXT_SIZE];
 
 	id_format(&rival->group, group);
-	if (rival->kind == STORE_OTHER_OPTIONS)
+	if (rival->kind == STORE_OTHER_OPTIONS && store_label_generation(&rival->label) != options->generation)
+		report("options", NULL,
+			"'%s/%s' holds another %s '%s', which %s. Destroy or drop one of the two, or use another name",
+			options->data, group, options->kind, options->name,
+			store_label_generation(&rival->label) != 0 ? "the pool has placed" : "was served without the pool");
+	else if (rival->kind == STORE_OTHER_OPTIONS)
 		report_options(options, rival, group);
 	else
 		report("shared-key", NULL,

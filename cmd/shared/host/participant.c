@@ -28,6 +28,7 @@
 #include "consensus/member/incarnation.h"
 #include "stores/locks/lock_list.h"
 #include "stores/locks/lock_state.h"
+#include "mesh/discovery/pool_note.h"
 #include "node/known_stores.h"
 #include "node/own_replicas.h"
 #include "io/os/async_job.h"
@@ -462,6 +463,30 @@ void participant_stats(struct participant *participant)
 	session_stats_end(participant->session, &stats);
 }
 
+/* The pool reports two live generations itself. A destroyed one may stay listed for a moment. */
+static bool is_earlier_generation(const struct participant *participant, const struct card *card, const struct id *other)
+{
+	uint64_t generation = known_origin_of(card, other).generation;
+
+	return generation != 0 && generation != participant->options.generation &&
+		(participant->options.generation != 0 || pool_note_is_destroyed(node_catalog(node_of(participant)), other));
+}
+
+/* A store that already has a history keeps running, so that its data can be moved. */
+static bool refuse_placed_name(struct participant *participant, const struct card *card, const struct id *other)
+{
+	const struct participant_options *options = &participant->options;
+
+	if (options->generation != 0 || known_origin_of(card, other).generation == 0 || !participant->group ||
+		group_role(participant->group).has_entries)
+		return false;
+	report("placed", NULL, "%s '%s' is placed by the pool, so it cannot be served; use another name, or destroy it first",
+		options->kind, options->name);
+	participant->told_others = participant->is_name_placed = true;
+	participant_halt(participant, EXIT_CONFIG);
+	return true;
+}
+
 static void tell_other(struct participant *participant, const char *listed)
 {
 	const struct participant_options *options = &participant->options;
@@ -498,10 +523,25 @@ static void look_for_others(struct participant *participant)
 			const struct card_name *listed = &card->name[i];
 
 			if (group_name_matches(listed->text, participant->options.kind, participant->options.name, &types) &&
-					!id_equal(&listed->id, &participant->id) && id_set_has(&card->groups, &listed->id))
+					!id_equal(&listed->id, &participant->id) && id_set_has(&card->groups, &listed->id) &&
+					!is_earlier_generation(participant, card, &listed->id) &&
+					!refuse_placed_name(participant, card, &listed->id))
 				tell_other(participant, listed->text);
 		}
 	}
+}
+
+/* The pool closes its own replicas of a destroyed store. */
+static bool end_destroyed_reader(struct participant *participant)
+{
+	const struct participant_options *options = &participant->options;
+
+	if (options->generation == 0 || options->preference != PREFER_OBSERVER || !participant->group ||
+		!pool_note_is_destroyed(node_catalog(node_of(participant)), &participant->id))
+		return false;
+	report("destroyed", NULL, "%s '%s' was destroyed", options->kind, options->name);
+	participant_halt(participant, EXIT_UNAVAILABLE);
+	return true;
 }
 
 void participant_turn(struct participant *participant, msec now)
@@ -513,6 +553,8 @@ void participant_turn(struct participant *participant, msec now)
 		participant_memory_turn(participant, now);
 	participant_log_turn(participant->log, now);
 	look_for_others(participant);
+	if (participant->is_name_placed || end_destroyed_reader(participant))
+		return;
 	known_stores_observe(node_known_stores(node_of(participant)), now, node_catalog(node_of(participant)));
 	if (participant->group && participant->is_leaving && participant->options.on_stop == STOP_KEEPS_VOTE &&
 		participant_handover_turn(participant, now)) {

@@ -63,6 +63,7 @@ struct participant_options {
 	enum preference preference;
 	uint64_t quota;                  /* bytes; 0 or UINT64_MAX: none */
 	struct memory_shortage *shortage;   /* is set if the store ends, or is not opened, for lack of memory; may be NULL */
+	uint64_t generation;             /* as in group.h */
 	uint8_t expect;
 	uint8_t copies_min;
 };
@@ -94,6 +95,7 @@ struct participant {
 	bool is_ticket_refused;          /* as last reported, */
 	enum jwt_fault ticket_fault;     /* and why */
 	bool told_others;
+	bool is_name_placed;             /* it has ended because the pool has a store of that name */
 	size_t seen;                     /* how many peers there were at the last search for other groups of this name */
 	struct participant_history history;
 };

@@ -37,6 +37,7 @@ struct group_terms participant_terms(const struct common *common, const struct p
 	return (struct group_terms){.key = group_key(common, options->kind, options->name, options->key_path),
 		.timing = options->lan ? raft_timing_lan : options->wan ? raft_timing_wan : raft_timing_default,
 		.copies_min = options->copies_min,
+		.generation = options->generation,
 		.rules = options->policy ? ticket_policy_digest(options->policy) : (struct id){{0}}};
 }
 

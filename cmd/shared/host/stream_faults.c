@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "cmd/shared/options/notice.h"
-#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/options/retention_text.h"
 #include "consensus/member/group_annex.h"
 #include "disk/raftlog/store_directory.h"
 

@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "cmd/shared/host/data_label.h"
+#include "cmd/shared/kinds/placed_line.h"
 #include "cmd/shared/locks/lock_service.h"
 #include "cmd/shared/options/rules.h"
 #include "cmd/shared/options/timing.h"
@@ -187,6 +188,8 @@ void host_loop_add(struct host_loop *loop, struct store_line line)
 	line.quota = loop->common->quota;
 	if (loop->vote.never)
 		line.preference = PREFER_OBSERVER;
+	if (loop->vote.never && line.family != FAMILY_LOG && !line.key_path && loop->common->rules.count == 0)
+		placed_line_follow(loop->common, loop->data, &line);
 	loop->replica = memory_resize(loop->replica, (loop->count + 1) * sizeof *loop->replica);
 	loop->replica[loop->count++] = (struct loop_replica){.host.line = line, .loop = loop};
 }

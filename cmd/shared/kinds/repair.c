@@ -6,6 +6,7 @@
 #include "cmd/shared/client/remove.h"
 #include "cmd/shared/client/resolve.h"
 #include "cmd/shared/host/data_drop.h"
+#include "cmd/shared/kinds/placed_line.h"
 #include "cmd/shared/options/rules.h"
 
 static struct remote_wanted wanted_of(const struct repair *repair)
@@ -50,6 +51,7 @@ int repair_declare_dead(struct repair repair, const char *peer)
 
 int repair_recover(struct repair repair)
 {
+	repair.store.generation = placed_line_stored_generation(repair.data, repair.store.kind, repair.store.name);
 	struct store_line line = store_line_new(&repair.store);
 	struct participant_options member = store_line_options(&line);
 
@@ -80,6 +82,7 @@ static bool group_of_label(const void *self, const struct store_label *label, st
 	store.types = label->value[STORE_LABEL_TYPES];
 	store.capacity = strtoull(label->value[STORE_LABEL_CAPACITY], NULL, 10);
 	store.machine = label->value[STORE_LABEL_SM_ID][0] ? label->value[STORE_LABEL_SM_ID] : NULL;
+	store.generation = store_label_generation(label);
 	store.lan = label->value[STORE_LABEL_LAN][0];
 	if (collection_kind_from_name(bytes_of_text(store.kind), &shape.kind) == OK &&
 		collection_types_from_text(bytes_of_text(store.types), &shape) != OK)

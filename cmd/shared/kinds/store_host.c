@@ -76,3 +76,15 @@ bool store_host_is_unused(const struct store_host *host)
 		return group_role(group).position == 0 || pqueue_is_cleared(group_state(group));
 	return true;
 }
+
+bool store_host_may_be_destroyed(const struct store_host *host)
+{
+	struct stream_checkpoint checkpoint;
+
+	if (!store_host_is_unused(host))
+		return false;
+	const struct state *state = group_state(host->participant.group);
+
+	return host->line.family != FAMILY_STREAM ||
+		(!stream_state_group_at(state, 0, &checkpoint) && stream_state_mark_count(state) == 0);
+}

@@ -23,5 +23,6 @@ msec store_host_deadline(const struct store_host *host);
 /* Only while the participant has a group. */
 bool store_host_is_empty(const struct store_host *host); /* it has no state that another replica would need */
 bool store_host_is_unused(const struct store_host *host); /* its last replica may leave: it is cleared, or has no records */
+bool store_host_may_be_destroyed(const struct store_host *host); /* it is unused, and has no consumer group or mark */
 
 #endif

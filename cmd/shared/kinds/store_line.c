@@ -12,7 +12,10 @@
 #include "consensus/state/log_state.h"
 #include "core/base/memory.h"
 #include "io/keys/key.h"
+#include "mesh/access/host_certificate.h"
+#include "mesh/discovery/group_name.h"
 #include "stores/collections/lease.h"
+#include "stores/pool/pool_request.h"
 
 /* ---- the kinds ---- */
 
@@ -46,6 +49,12 @@ static void describe_stream(struct store_line *line, const struct store_identity
 	line->listed = stream_member_listed(identity->name);
 }
 
+static void describe_registry(struct store_line *line, const struct store_identity *identity)
+{
+	(void)identity;
+	line->listed = memory_copy_text(REGISTRY_KIND " " REGISTRY_NAME);
+}
+
 static struct state new_collection(void *line)
 {
 	return collection_new(&((const struct store_line *)line)->shape);
@@ -62,6 +71,26 @@ static struct state new_stream(void *line)
 	return stream_state_new();
 }
 
+static struct state new_registry(void *line)
+{
+	(void)line;
+	return registry_new();
+}
+
+/* Only members write records. A request needs the permission to serve its store. */
+static bool allows_request(const struct host_certificate *certificate, struct bytes command)
+{
+	struct access_target target = {REGISTRY_KIND, REGISTRY_NAME};
+	struct pool_request request;
+
+	if (pool_request_decode(command, &request) != OK)
+		return false;
+	if (request.verb != POOL_REMOVE_HOST)
+		target = (struct access_target){request.spec.kind, request.spec.name};
+	return host_may(certificate, ACCESS_SERVE, &target);
+}
+
+static const struct group_permit registry_permit = {.allows_command = allows_request};
 static const struct group_permit stream_permit = {.is_member_command = stream_command_needs_serve,
 	.needs_read = stream_query_needs_read,
 	.needs_work = stream_command_needs_work};
@@ -77,6 +106,7 @@ static const struct family_row {
 			.permit = &stream_permit,
 			.check_survivor = recover_records_check,
 			.observers_read = true}},
+	[FAMILY_REGISTRY] = {describe_registry, {.state = new_registry, .permit = &registry_permit, .tell_applied = true}},
 };
 
 static const struct kind_row {
@@ -92,6 +122,7 @@ static const struct kind_row {
 	{"pqueue", FAMILY_COLLECTION, LEASE_DURATION},
 	{"group", FAMILY_LOG, 0},
 	{STREAM_KIND, FAMILY_STREAM, 0},
+	{REGISTRY_KIND, FAMILY_REGISTRY, 0},
 };
 
 /* ---- a line ---- */
@@ -105,7 +136,7 @@ struct store_line store_line_new(const struct store_identity *identity)
 		ASSERT(at < sizeof kinds / sizeof *kinds);
 	}
 	struct store_line line = {kinds[at].name, kinds[at].family, memory_copy_text(identity->name), .lan = identity->lan,
-		.lease_span = kinds[at].lease_span};
+		.generation = identity->generation, .lease_span = kinds[at].lease_span};
 
 	families[line.family].describe(&line, identity);
 	return line;
@@ -161,6 +192,7 @@ struct participant_options store_line_options(struct store_line *line)
 	options.policy = line->policy;
 	options.lan = line->lan;
 	options.wan = line->wan;
+	options.generation = line->generation;
 	options.lease_span = line->lease_span;
 	options.reluctance = line->reluctance;
 	options.external = line->reader != LOG_HAS_NO_READER;

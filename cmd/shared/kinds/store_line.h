@@ -10,7 +10,7 @@
 #include "cmd/shared/host/stream_member.h"
 #include "stores/collections/collection.h"
 
-enum store_family { FAMILY_COLLECTION, FAMILY_LOG, FAMILY_STREAM };
+enum store_family { FAMILY_COLLECTION, FAMILY_LOG, FAMILY_STREAM, FAMILY_REGISTRY };
 
 /* What determines the id of the group, apart from ticket rules. The pointers are borrowed. */
 struct store_identity {
@@ -19,6 +19,7 @@ struct store_identity {
 	const char *key_path, *types, *machine; /* -k, -T, --sm-id; NULL: not given. A kind ignores those that it lacks */
 	uint64_t capacity;
 	bool lan;
+	uint64_t generation; /* 0: the store is not placed */
 };
 
 /* It owns its strings. */
@@ -31,6 +32,7 @@ struct store_line {
 	char *key_path, *machine;
 	struct collection_shape shape; /* of a collection */
 	bool lan;
+	uint64_t generation;
 	msec lease_span; /* how long a lease on an entry can outlive its history; 0: the kind has none that matter */
 
 	/* Set by the program. */

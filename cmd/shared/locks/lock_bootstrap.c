@@ -39,8 +39,7 @@ static bool is_own(const struct session *session, const struct address *address)
 	return address_is_loopback(address) && !address_is_loopback(&own.address[0]) && address->port == own.address[0].port;
 }
 
-/* Returns NULL if all peers have answered. The result may be in `text`. */
-static const char *find_silent_peer(const struct session *session, char text[ADDRESS_TEXT_SIZE])
+const char *lock_bootstrap_silent_peer(const struct session *session, char text[ADDRESS_TEXT_SIZE])
 {
 	const struct dial silent = node_silent_addresses(runtime_node(session->runtime));
 	const struct texts *peers = &session->common->peers;
@@ -62,7 +61,7 @@ static void collect(const struct lock_bootstrap *bootstrap, const struct group *
 	const struct catalog *catalog = node_catalog(runtime_node(session->runtime));
 	struct founding_evidence *evidence = &out->evidence;
 
-	out->silent = find_silent_peer(session, out->address);
+	out->silent = lock_bootstrap_silent_peer(session, out->address);
 	evidence->has_silent_peer = out->silent != NULL;
 	evidence->has_met_other = runtime_has_met_other_host(session->runtime);
 	evidence->has_rival = lock_notes_has_other_history(catalog, &bootstrap->server->record.lineage);

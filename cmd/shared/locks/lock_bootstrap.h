@@ -25,6 +25,9 @@ struct lock_bootstrap {
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group);
 void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct group *group); /* due at check_at */
 
+/* Returns a peer of the options that has not answered, or NULL. The result may be in `text`. */
+const char *lock_bootstrap_silent_peer(const struct session *session, char text[ADDRESS_TEXT_SIZE]);
+
 /* For servers and clients: warns during the first hour of a history that no --expect requested. Returns whether it did. */
 bool lock_bootstrap_warn_if_unrequested(const struct id *lineage);
 

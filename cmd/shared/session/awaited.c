@@ -146,7 +146,7 @@ void awaited_hint(const struct catalog *catalog, const char *stream, char out[AW
 			if (id_set_has(&card->streams, &listed->id))
 				near_offer(&near, listed->text);
 			else if (id_set_has(&card->groups, &listed->id) && bytes_equal(store.name, bytes_of_text(stream)) && !bytes_equal(store.kind, bytes_of_text("stream")) &&
-					!bytes_equal(store.kind, bytes_of_text("locks")))
+					!group_name_is_internal(listed->text))
 				snprintf(out, AWAITED_HINT_SIZE, "; that is the name of a %.*s, so use mosaik-%.*s", (int)store.kind.size, (const char *)store.kind.data, (int)store.kind.size, (const char *)store.kind.data);
 		}
 	}

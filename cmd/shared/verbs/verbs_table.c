@@ -24,6 +24,10 @@
  */
 /* clang-format off */
 #define SERVE_AND_REPAIR(more) \
+	{{"create", "STORE", "create a store in the pool", "replicas on lan wan quota" more, \
+		"Create a store on the daemons of the pool, and wait until it accepts writes."}, .action = VERB_DO_CREATE}, \
+	{{"destroy", "STORE", "delete a placed store on all hosts", "force id", \
+		"Delete a store that create has made. Without --force, it must be empty."}, .action = VERB_DO_DESTROY}, \
 	{{"serve", "STORE... | STORE -", "run a replica", \
 		"data lan expect keep-vote reader wan memory-limit quota" more, \
 		"Run a replica of each STORE until a signal arrives. Without --data, the\n" \

@@ -1,5 +1,5 @@
 /* retention_text.c - see retention_text.h. */
-#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/options/retention_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

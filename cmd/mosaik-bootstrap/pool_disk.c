@@ -1,0 +1,228 @@
+/* pool_disk.c - see pool_disk.h. */
+#include "cmd/mosaik-bootstrap/pool_disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/shared/client/placement_group.h"
+#include "cmd/shared/host/data_drop.h"
+#include "core/base/memory.h"
+#include "core/base/text.h"
+#include "disk/raftlog/store_directory.h"
+#include "io/os/directory.h"
+#include "io/os/directory_move.h"
+#include "io/os/file.h"
+#include "io/os/thread_pool.h"
+
+#define MEMORY_FILE "pool"
+#define PLACEMENT_FILE "placement"
+#define DROPPED_PREFIX "dropped-"
+
+/* A job may outlive its pool_disk, so the thread uses only its own copies. */
+struct pool_disk_job {
+	struct thread_pool_task task;
+	struct list place;
+	struct pool_disk *disk; /* NULL: abandoned */
+	char *data;
+	uint64_t generation;
+	struct id group;
+	struct buffer content;
+	int error;
+};
+
+/* ---- at the start ---- */
+
+static int read_file(const char *directory, const char *name, struct buffer *out)
+{
+	char path[PATH_MAX];
+	int error = directory_join(directory, name, path);
+
+	return error != 0 ? error : file_read_path(path, POOL_FILE_MAX, out);
+}
+
+static void warn_unreadable(const char *directory, const char *name, int error)
+{
+	if (error != ENOENT && error != ENOTDIR)
+		warn("cannot read '%s/%s': %s; it is restored from the pool's registry", directory, name,
+			error != 0 ? strerror(error) : "it is damaged");
+}
+
+void pool_disk_read_memory(const struct pool_disk *disk, struct pool_memory *out)
+{
+	struct buffer content = {0};
+	int error = read_file(disk->data, MEMORY_FILE, &content);
+
+	*out = (struct pool_memory){0};
+	if (error != 0 || pool_memory_decode(buffer_bytes(&content), out) != OK)
+		warn_unreadable(disk->data, MEMORY_FILE, error);
+	buffer_fini(&content);
+}
+
+static void read_copy(const struct pool_disk *disk, const char *path, const struct id *group, struct pool_agent *agent)
+{
+	struct pool_placement placement;
+	struct buffer content = {0};
+	int error = read_file(path, PLACEMENT_FILE, &content);
+
+	if (error != 0 || pool_placement_decode(buffer_bytes(&content), &placement) != OK) {
+		warn_unreadable(path, PLACEMENT_FILE, error);
+	} else {
+		struct id expected = placement_group(&placement.record, disk->session->common);
+
+		if (id_equal(&expected, group))
+			pool_agent_add_copy(agent, &placement);
+		else
+			warn("'%s' holds %s '%s' of another network secret, which is not served. Restore that secret, or move "
+			     "the data with 'mosaik node rekey'",
+				path, placement.record.spec.kind, placement.record.spec.name);
+	}
+	buffer_fini(&content);
+}
+
+void pool_disk_read_copies(const struct pool_disk *disk, struct pool_agent *agent)
+{
+	DIR *listing = opendir(disk->data);
+	const struct dirent *entry;
+	char path[PATH_MAX];
+	struct id group;
+
+	while (listing && (entry = readdir(listing)) != NULL) {
+		if (directory_join(disk->data, entry->d_name, path) != 0)
+			continue;
+		if (id_from_hex(entry->d_name, &group) == OK)
+			read_copy(disk, path, &group, agent);
+		else if (text_starts_with(bytes_of_text(entry->d_name), DROPPED_PREFIX))
+			directory_remove(path);
+	}
+	if (listing)
+		closedir(listing);
+}
+
+/* ---- in a thread ---- */
+
+static int replace_file(const char *directory, const char *name, struct bytes content)
+{
+	struct buffer present = {0};
+	char temporary[sizeof PLACEMENT_FILE ".new"];
+	bool is_equal = read_file(directory, name, &present) == 0 && bytes_equal(buffer_bytes(&present), content);
+
+	buffer_fini(&present);
+	snprintf(temporary, sizeof temporary, "%s.new", name);
+	const struct file_replacement file = {name, temporary, 0600, .is_synced = true, .content = content};
+
+	return is_equal ? 0 : file_replace(directory, &file);
+}
+
+static void run_store(void *self)
+{
+	struct pool_disk_job *job = self;
+	char path[STORE_PATH_MAX], name[ID_TEXT_SIZE];
+
+	id_format(&job->group, name);
+	if (snprintf(path, sizeof path, "%s/%s", job->data, name) >= (int)sizeof path || access(path, F_OK) != 0)
+		job->error = store_directory_create(job->data, &job->group, path);
+	if (job->error == 0)
+		job->error = replace_file(path, PLACEMENT_FILE, buffer_bytes(&job->content));
+}
+
+static void run_remember(void *self)
+{
+	struct pool_disk_job *job = self;
+
+	job->error = replace_file(job->data, MEMORY_FILE, buffer_bytes(&job->content));
+}
+
+static bool is_remnant(const char *name, const struct id *group)
+{
+	static const char *const reasons[] = {"damaged", "replaced", "archive"};
+	char stem[ID_TEXT_SIZE];
+
+	for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {
+		store_directory_stem(reasons[i], group, stem);
+		if (text_starts_with(bytes_of_text(name), stem))
+			return true;
+	}
+	return false;
+}
+
+static void run_erase(void *self)
+{
+	struct pool_disk_job *job = self;
+	DIR *listing = opendir(job->data);
+	const struct dirent *entry;
+	char path[PATH_MAX];
+
+	while (listing && (entry = readdir(listing)) != NULL)
+		if (is_remnant(entry->d_name, &job->group) && directory_join(job->data, entry->d_name, path) == 0 &&
+			unlink(path) != 0)
+			directory_remove(path);
+	if (listing)
+		closedir(listing);
+	job->error = data_drop_files(job->data, &job->group);
+	if (job->error == ENOENT)
+		job->error = 0;
+}
+
+/* ---- on the loop ---- */
+
+static void end_job(void *self)
+{
+	struct pool_disk_job *job = self;
+
+	if (job->disk) {
+		list_remove(&job->place);
+		job->disk->done(job->disk->self, job->generation, job->error);
+	}
+	buffer_fini(&job->content);
+	memory_free(job->data);
+	memory_free(job);
+}
+
+static struct pool_disk_job *new_job(struct pool_disk *disk, const struct pool_record *record)
+{
+	struct pool_disk_job *job = memory_new(sizeof *job);
+
+	job->disk = disk;
+	job->data = memory_copy_text(disk->data);
+	list_append(&disk->jobs, &job->place);
+	if (record) {
+		job->generation = record->generation;
+		job->group = placement_group(record, disk->session->common);
+	}
+	return job;
+}
+
+static void submit(struct pool_disk_job *job, thread_pool_step *run)
+{
+	thread_pool_submit(runtime_loop(job->disk->session->runtime), &job->task, run, end_job, job);
+}
+
+void pool_disk_store(struct pool_disk *disk, const struct pool_placement *placement)
+{
+	struct pool_disk_job *job = new_job(disk, &placement->record);
+
+	pool_placement_encode(placement, &job->content);
+	submit(job, run_store);
+}
+
+void pool_disk_erase(struct pool_disk *disk, const struct pool_record *record)
+{
+	submit(new_job(disk, record), run_erase);
+}
+
+void pool_disk_remember(struct pool_disk *disk, const struct pool_memory *memory)
+{
+	struct pool_disk_job *job = new_job(disk, NULL);
+
+	pool_memory_encode(memory, &job->content);
+	submit(job, run_remember);
+}
+
+void pool_disk_close(struct pool_disk *disk)
+{
+	LIST_EACH_OF (struct pool_disk_job, job, place, &disk->jobs)
+		job->disk = NULL;
+}

@@ -1,0 +1,219 @@
+/* pool_network.c - see pool_network.h. */
+#include "cmd/mosaik-bootstrap/pool_network.h"
+
+#include <stdio.h>
+#include <sys/statvfs.h>
+
+#include "cmd/shared/host/participant_data.h"
+#include "cmd/shared/client/placement_group.h"
+#include "cmd/shared/locks/lock_bootstrap.h"
+#include "consensus/member/group_role.h"
+#include "core/base/memory.h"
+#include "mesh/discovery/group_name.h"
+#include "node/known_stores.h"
+#include "node/node_access.h"
+#include "node/node_card.h"
+
+/* In bytes, for one more store. */
+#define DISK_NEEDED (UINT64_C(64) << 20) /* includes the reserve of the streams */
+#define MEMORY_NEEDED (UINT64_C(8) << 20)
+#define STORES_MAX (NODE_LISTED_MAX - 16) /* leaves room for the lock group, and for creations that are under way */
+
+static struct node *node_of(const struct pool_network *network)
+{
+	return runtime_node(network->options->session->runtime);
+}
+
+static void set_note(const struct pool_network *network, msec now, const char *subject, const char *text)
+{
+	struct id id = pool_note_id(&network->options->session->identity.public_key, subject);
+
+	node_note_set(node_of(network), now, &id, text);
+}
+
+/* ---- this daemon ---- */
+
+static bool has_room(const struct pool_network *network, uint64_t free_disk)
+{
+	const struct catalog *catalog = node_catalog(node_of(network));
+	const struct catalog_peer *own = catalog_find(catalog, &catalog->self);
+
+	return free_disk >= DISK_NEEDED && stores_count(network->options->stores) < STORES_MAX &&
+		!(own && own->entry->left_out & (1U << RANK_OF_STORE | 1U << RANK_OF_ORIGIN)) &&
+		participant_memory_room(network->options->session) >= MEMORY_NEEDED;
+}
+
+/* Each change sends the whole card to every node, so the free space changes only by a quarter or more. */
+void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing)
+{
+	struct pool_note *note = &network->note;
+	char text[POOL_NOTE_SIZE];
+	struct statvfs disk;
+	uint64_t free_disk = statvfs(network->options->data, &disk) == 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
+									 : DISK_NEEDED;
+
+	if (free_disk < note->free_disk - note->free_disk / 4 || free_disk > note->free_disk + note->free_disk / 4)
+		note->free_disk = free_disk;
+	note->standing = standing == STANDING_OPEN && !has_room(network, free_disk) ? STANDING_FULL : standing;
+	pool_note_format(note, text);
+	set_note(network, now, POOL_NOTE_SUBJECT, text);
+}
+
+void pool_network_announce_destroyed(struct pool_network *network, msec now, const struct pool_record *record)
+{
+	struct id group = placement_group(record, network->options->session->common);
+
+	pool_note_add_destroyed(network->destroyed, &group);
+	set_note(network, now, POOL_DESTROYED_SUBJECT, network->destroyed);
+}
+
+/* ---- the other daemons ---- */
+
+static enum pool_obstacle obstacle_of(const struct pool_network *network, const struct card *card, const struct pool_note *note,
+	const struct pool_spec *spec)
+{
+	struct id tag;
+
+	if (spec->tag[0] && (id_from_text(spec->tag, &tag) != OK || !id_set_has(&card->tags, &tag)))
+		return OBSTACLE_TAG;
+	if (!node_member_may_serve(node_of(network), &network->registry, &card->peer,
+		    &(struct access_target){spec->kind, spec->name}))
+		return OBSTACLE_PERMISSION;
+	if (note->standing == STANDING_DRAINED)
+		return OBSTACLE_DRAIN;
+	return note->standing == STANDING_OPEN ? OBSTACLE_NONE : OBSTACLE_ROOM;
+}
+
+static struct pool_candidate candidate_of(const struct pool_network *network, const struct group *registry,
+	const struct group_member *member, const struct pool_spec *spec)
+{
+	const struct catalog *catalog = node_catalog(node_of(network));
+	const struct id *peer = &member->member.peer;
+	const struct catalog_peer *listed = catalog_find(catalog, peer);
+	const struct card *card = listed ? &listed->entry->card : NULL;
+	struct pool_candidate candidate = {.peer = *peer, .obstacle = OBSTACLE_DOWN};
+	struct pool_note note;
+
+	snprintf(candidate.name, sizeof candidate.name, "%s", card && card->host ? card->host : member->host);
+	if (candidate.name[0] == '\0')
+		id_format_short(peer, candidate.name);
+	if (!card || !pool_note_read(card, &note) || !member->up ||
+		!(id_equal(peer, &catalog->self) || group_role_is_connected(registry, peer)))
+		return candidate;
+	snprintf(candidate.zone, sizeof candidate.zone, "%s", note.zone);
+	candidate.run = note.run;
+	candidate.free_disk = note.free_disk;
+	candidate.obstacle = condition_is_disk_fault(member->condition) ? OBSTACLE_ROOM
+									: obstacle_of(network, card, &note, spec);
+	return candidate;
+}
+
+static uint64_t listed_generation(const struct catalog *catalog, const struct id *group)
+{
+	CATALOG_EACH (peer, catalog) {
+		uint64_t generation = known_origin_of(&peer->entry->card, group).generation;
+
+		if (generation != 0)
+			return generation;
+	}
+	return 0;
+}
+
+/* The table of known stores includes those of the catalog. */
+static enum pool_name_use find_name_use(const struct pool_network *network, const struct registry *registry,
+	const struct pool_spec *spec)
+{
+	const struct catalog *catalog = node_catalog(node_of(network));
+	const struct id_table *known = &node_known_stores(node_of(network))->stores;
+	enum pool_name_use use = NAME_IS_FREE;
+	const char *types;
+
+	for (size_t i = 0; i < known->count && use != NAME_IS_SERVED; i++) {
+		const struct seen_store *store = known->slot[i].value;
+
+		if (!known_stores_is_expected(store) || !group_name_matches(store->listed, spec->kind, spec->name, &types) ||
+			pool_note_names_destroyed(network->destroyed, &known->slot[i].key))
+			continue;
+		uint64_t generation = listed_generation(catalog, &known->slot[i].key);
+
+		if (generation == 0)
+			use = NAME_IS_SERVED;
+		else if (!tombstones_have(&registry->tombstones, generation))
+			use = NAME_IS_PLACED;
+	}
+	return use;
+}
+
+void pool_network_look(struct pool_network *network, const struct group *registry, const struct pool_spec *spec,
+	struct pool_view *out)
+{
+	struct profile histories[GROUP_HISTORIES_MAX];
+	struct group_member member;
+	size_t count = 0;
+
+	for (; group_member_at(registry, count, &member); count++) {
+		network->candidate = memory_grow(network->candidate, &network->capacity, count + 1, sizeof *network->candidate);
+		network->candidate[count] = candidate_of(network, registry, &member, spec);
+	}
+	*out = (struct pool_view){.candidate = network->candidate,
+		.count = count,
+		.expect = network->options->setup->expect,
+		.name_use = find_name_use(network, registry_of(group_state(registry)), spec),
+		.is_split = group_histories(registry, histories) > 1,
+		.random = participant_random(),
+		.wall = runtime_wall(network->options->session->runtime)};
+}
+
+enum pool_presence pool_network_presence(const struct pool_network *network, const struct group *registry,
+	const struct id *peer)
+{
+	if (registry && group_role_is_connected(registry, peer))
+		return PEER_CONNECTED;
+	return catalog_find(node_catalog(node_of(network)), peer) ? PEER_LISTED : PEER_ABSENT;
+}
+
+/* ---- the first history ---- */
+
+bool pool_network_lists_registry(const struct pool_network *network)
+{
+	const struct catalog *catalog = node_catalog(node_of(network));
+
+	CATALOG_EACH (peer, catalog)
+		if (!id_equal(&peer->entry->card.peer, &catalog->self) &&
+			id_set_has(&peer->entry->card.groups, &network->registry))
+			return true;
+	return false;
+}
+
+enum founding_verdict pool_network_judge(const struct pool_network *network, const struct group *registry)
+{
+	const struct session *session = network->options->session;
+	const struct stores_setup *setup = network->options->setup;
+	const struct catalog *catalog = node_catalog(node_of(network));
+	char address[ADDRESS_TEXT_SIZE];
+	struct founding_evidence evidence = {
+		.options = {.replicas = setup->expect,
+			.requires_expect = setup->requires_expect,
+			.only_discovers = session->common->ways != 0 && session->common->peers.count == 0},
+		.nodes = 1,
+		.has_silent_peer = lock_bootstrap_silent_peer(session, address) != NULL,
+		.has_met_other = runtime_has_met_other_host(session->runtime)};
+
+	CATALOG_EACH (peer, catalog) {
+		const struct card *card = &peer->entry->card;
+
+		if (id_equal(&card->peer, &catalog->self) || !id_set_has(&card->groups, &network->registry))
+			continue;
+		evidence.nodes++;
+		if (registry && group_role_is_connected(registry, &card->peer))
+			evidence.has_met_other = true;
+		else
+			evidence.has_unreached_server |= known_origin_of(card, &network->registry).created != 0;
+	}
+	return lock_founding_judge(FOUNDING_NEW, &evidence);
+}
+
+void pool_network_fini(struct pool_network *network)
+{
+	memory_free(network->candidate);
+}

@@ -1,0 +1,36 @@
+/* pool_network.h - what a daemon publishes for the pool, and what it derives from the catalog and the registry's members. */
+#ifndef BOOTSTRAP_POOL_NETWORK_H
+#define BOOTSTRAP_POOL_NETWORK_H
+
+#include "cmd/mosaik-bootstrap/pool_service.h"
+#include "mesh/discovery/pool_note.h"
+#include "stores/locks/lock_founding.h"
+#include "stores/pool/pool_agent.h"
+#include "stores/pool/pool_request.h"
+
+struct pool_network {
+	const struct pool_options *options; /* borrowed */
+	struct id registry; /* its group */
+	struct pool_note note; /* as published */
+	char destroyed[POOL_NOTE_SIZE];
+	struct pool_candidate *candidate; /* of the last look */
+	size_t capacity;
+};
+
+/* Publishes the note if it has changed. standing: STANDING_OPEN becomes STANDING_FULL without room. Reads files. */
+void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing);
+void pool_network_announce_destroyed(struct pool_network *network, msec now, const struct pool_record *record);
+
+/* registry: our member. The candidates are valid until the next call. */
+void pool_network_look(struct pool_network *network, const struct group *registry, const struct pool_spec *spec,
+	struct pool_view *out);
+enum pool_presence pool_network_presence(const struct pool_network *network, const struct group *registry,
+	const struct id *peer);
+
+bool pool_network_lists_registry(const struct pool_network *network); /* another node does */
+/* For a daemon whose member of the registry has no history. registry: NULL if it is not open yet. */
+enum founding_verdict pool_network_judge(const struct pool_network *network, const struct group *registry);
+
+void pool_network_fini(struct pool_network *network);
+
+#endif

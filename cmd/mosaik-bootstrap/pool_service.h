@@ -1,0 +1,30 @@
+/*
+ * pool_service.h - --pool: the daemon's replica of the registry, and its placed stores. stores/pool/pool_agent.h decides;
+ * this module connects it to the node, the disk and stores.h. Except in pool_service_open, the service may be NULL.
+ */
+#ifndef BOOTSTRAP_POOL_SERVICE_H
+#define BOOTSTRAP_POOL_SERVICE_H
+
+#include "cmd/mosaik-bootstrap/stores.h"
+
+struct pool_service;
+
+struct pool_options { /* everything is borrowed */
+	struct session *session;
+	struct stores *stores;
+	struct stores_setup *setup; /* the service sets its callback */
+	const char *data;
+	const char *zone; /* NULL: none */
+};
+
+struct pool_service *pool_service_open(const struct pool_options *options); /* reads the data directory, and blocks */
+void pool_service_close(struct pool_service *pool); /* after stores_close */
+
+void pool_service_on_fact(struct pool_service *pool, msec now, const struct node_fact *fact); /* takes nothing */
+void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drain); /* before stores_turn */
+msec pool_service_deadline(const struct pool_service *pool);
+
+bool pool_service_has_opened(const struct pool_service *pool); /* stores.h has all copies that were on disk at the start */
+const char *pool_service_obstacle(const struct pool_service *pool); /* a line for /health; NULL: none */
+
+#endif

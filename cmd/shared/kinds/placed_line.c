@@ -1,0 +1,118 @@
+/* placed_line.c - see placed_line.h. */
+#include "cmd/shared/kinds/placed_line.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/shared/client/catalog_client.h"
+#include "cmd/shared/client/placement.h"
+#include "cmd/shared/options/timing.h"
+#include "disk/raftlog/store_survey.h"
+#include "mesh/discovery/group_name.h"
+#include "mesh/discovery/pool_note.h"
+#include "node/known_stores.h"
+
+#define CATALOG_WAIT 2000 /* msec */
+
+struct store_line placed_line_new(const struct pool_record *record)
+{
+	const struct pool_spec *spec = &record->spec;
+	struct store_line line = store_line_new(&(struct store_identity){.kind = spec->kind,
+		.name = spec->name,
+		.types = spec->types,
+		.capacity = spec->capacity,
+		.generation = record->generation,
+		.lan = spec->timing == TIMING_LAN});
+
+	line.wan = spec->timing == TIMING_WAN;
+	line.quota = spec->quota;
+	line.expect = spec->replicas;
+	line.join_only = true;
+	if (line.family == FAMILY_STREAM)
+		line.stream = (struct stream_member_options){{spec->keep_bytes, spec->keep_age}, spec->attempts};
+	return line;
+}
+
+static struct pool_spec spec_of(const struct store_line *line, const struct placement_settings *settings)
+{
+	struct pool_spec spec = {.capacity = line->shape.capacity,
+		.quota = line->quota == UINT64_MAX ? 0 : line->quota,
+		.timing = line->lan ? TIMING_LAN
+			: line->wan ? TIMING_WAN
+				    : TIMING_DEFAULT,
+		.keep_bytes = line->stream.retention.bytes,
+		.keep_age = line->stream.retention.age,
+		.attempts = line->stream.attempts_max,
+		.replicas = (uint8_t)settings->replicas};
+	const char *types = group_name_read(line->listed).types;
+
+	if (settings->replicas > POOL_HOSTS_MAX || (settings->replicas != 0 && settings->replicas % 2 == 0))
+		usage_error("--replicas must be 1, 3 or 5");
+	if (settings->tag && (strlen(settings->tag) > POOL_NAME_MAX || !card_is_name(bytes_of_text(settings->tag))))
+		usage_error("--on needs a tag of 1 to %d bytes, without control characters", POOL_NAME_MAX);
+	if (settings->tag)
+		(void)options_id("tag", settings->tag);
+	snprintf(spec.kind, sizeof spec.kind, "%s", line->kind);
+	snprintf(spec.name, sizeof spec.name, "%s", line->name);
+	snprintf(spec.types, sizeof spec.types, "%.*s", (int)strcspn(types, " "), types);
+	snprintf(spec.tag, sizeof spec.tag, "%s", settings->tag ? settings->tag : "");
+	return spec;
+}
+
+int placed_line_create(const struct common *common, struct store_line line, const struct placement_settings *settings)
+{
+	const struct pool_spec spec = spec_of(&line, settings);
+
+	timing_check(line.lan, line.wan);
+	if (line.key_path || common->rules.count > 0)
+		usage_error("a placed store cannot have a key file (-k, MOSAIK_GROUP_KEY) or ticket rules; use a serve line");
+	store_line_fini(&line);
+	return placement_create(common, &spec);
+}
+
+static void take_generation(void *generation, const struct id *group, const struct store_label *label)
+{
+	(void)group;
+	if (store_label_generation(label) != 0)
+		*(uint64_t *)generation = store_label_generation(label);
+}
+
+uint64_t placed_line_stored_generation(const char *data, const char *kind, const char *name)
+{
+	struct store_label label = {0};
+	uint64_t generation = 0;
+
+	store_label_set(&label, STORE_LABEL_KIND, bytes_of_text(kind));
+	store_label_set(&label, STORE_LABEL_NAME, bytes_of_text(name));
+	if (data)
+		(void)store_survey_find(data, &label, take_generation, &generation);
+	return generation;
+}
+
+static uint64_t listed_generation(const struct catalog *catalog, const struct store_line *line)
+{
+	struct pool_note note;
+	const char *types;
+
+	CATALOG_EACH (peer, catalog) {
+		const struct card *card = &peer->entry->card;
+
+		for (size_t i = 0; i < card->name_count; i++)
+			if (group_name_matches(card->name[i].text, line->kind, line->name, &types) &&
+				pool_note_read(card, &note) && !pool_note_is_destroyed(catalog, &card->name[i].id))
+				return known_origin_of(card, &card->name[i].id).generation;
+	}
+	return 0;
+}
+
+void placed_line_follow(const struct common *common, const char *data, struct store_line *line)
+{
+	struct catalog_client guest = {.common = *common, .is_silent = true};
+
+	catalog_client_open(&guest);
+	if (catalog_client_fetch_until(&guest, catalog_client_now(&guest) + CATALOG_WAIT))
+		line->generation = listed_generation(catalog_client_catalog(&guest), line);
+	(void)catalog_client_close(&guest, EXIT_YES);
+	if (line->generation == 0)
+		line->generation = placed_line_stored_generation(data, line->kind, line->name);
+}

@@ -21,17 +21,17 @@ share_host() {
 # block LANGUAGE [PAGE]: prints the code blocks in that language, by default those of the operations guide.
 block() { awk -v start="\`\`\`$1" '/^```/ { inside = $0 == start; next } inside' "${2:-$operations}"; }
 
-# deploy SUBNET N: starts the service of host SUBNET.N with the guide's configuration file.
+# deploy SUBNET N [NAME]: starts the service of host SUBNET.N with the guide's configuration file.
 deploy() {
 	mkdir "host$2" "host$2/service"
 	block ini |
 		sed "s|/etc/mosaik/network|$PWD/net|; s/^bind \*/bind $1.$2/; s/^metrics /&$1.$2:/
 			s/a\.example\.org/$1.1/; s/b\.example\.org/$1.2/; s/c\.example\.org/$1.3/" >"host$2/conf"
 	background env -u MOSAIK_BIND RUNTIME_DIRECTORY="$PWD/host$2/service" MOSAIK_RUNTIME_DIR="$PWD/host$2/run" \
-		XDG_STATE_HOME="$PWD/host$2" mosaik-bootstrap --config "host$2/conf" >/dev/null 2>"host$2.err"
+		XDG_STATE_HOME="$PWD/host$2" mosaik-bootstrap --config "host$2/conf" --name "${3:-host$2}" >/dev/null 2>"host$2.err"
 }
 
-is_healthy() { [ "$(mosaik-catalog groups -o health,voters | grep -cx 'good.3')" = 2 ]; }
+is_healthy() { [ "$(mosaik-catalog groups -o health,voters | grep -cx 'good.3')" = "${1:-2}" ]; } # [GROUPS]
 
 # Health reports wait only one second for a member, so a loaded machine gets a second attempt.
 try_report() { try "$@" || try "$@"; }
@@ -40,10 +40,13 @@ try_report() { try "$@" || try "$@"; }
 	local subnet=127.$((1 + RANDOM % 254)).$((RANDOM % 255))
 	unset MOSAIK_NETWORK
 	mosaik-key network >net
-	for n in 1 2 3; do deploy "$subnet" "$n"; done
+	deploy "$subnet" 1 "$HOSTNAME"
+	for n in 2 3; do deploy "$subnet" "$n"; done
 	export MOSAIK_SERVICE_DIR=$PWD/host1/service
 	eventually is_healthy
-	for heading in Deploy 'Monitor and alert' 'Lock servers'; do
+	try_report "$operations" Deploy
+	eventually is_healthy 3
+	for heading in 'Monitor and alert' 'Lock servers'; do
 		try_report "$operations" "$heading"
 	done
 	try_report "$man/mosaik-reference.7.md" Metrics

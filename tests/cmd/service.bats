@@ -26,11 +26,13 @@ deploy() {
 		grep 'is ready' join.err
 	done
 	for name in a b c; do start_service $name; done
+	run -77 as alice@a mosaik map create conf
+	as root@a env MOSAIK_HOST_FILE=/etc/mosaik/network.host mosaik map create conf -W "$patience"
 	as alice@a mosaik map put conf motd hello -w "$patience"
 	eventually has_three_voters
 }
 
-has_three_voters() { [ "$(as alice@a mosaik catalog groups -o up | xargs)" = '3 3' ]; }
+has_three_voters() { [ "$(as alice@a mosaik catalog groups -o up | xargs)" = '3 3 3' ]; }
 holder_is() { [ "$(as alice@a mosaik group locks -o certified_host)" = "$1" ]; }
 has_written() { [ "$(wc -l <written)" -ge "$1" ]; }
 
@@ -68,7 +70,7 @@ stop_under_load() {
 	[ "$exit_status" = 0 ]
 	token=$(as alice@b mosaik group lock job -W "$patience" -- printenv MOSAIK_LOCK_TOKEN)
 	run -0 --separate-stderr as root@b sh -c "$recover -o name,state"
-	[ "$output" = $'conf\thas-quorum' ]
+	[ "$(sort <<<"$output")" = $'all\thas-quorum\nconf\thas-quorum' ]
 	start_service b
 }
 

@@ -21,9 +21,15 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 	try "$readme" "Pipe data"
 	eventually cmp b/photos/cat.jpg c/photos/cat.jpg
 	try "$readme" "Find nodes"
+	try "$readme" "Create and destroy"
 	try "$readme" "Run jobs"
-	try "$readme" "Replicate a map"
+	try "$readme" "Keep a map"
 	try "$readme" "Call it over HTTP"
+}
+
+@test "mosaik-pool(7)" {
+	try "$man/mosaik-pool.7.md"
+	eventually is_ready '$'
 }
 
 @test "mosaik(1)" {

@@ -265,6 +265,19 @@ static bool awaits_rekey(const struct overview_store *store)
 	return false;
 }
 
+/* A voter with a longer log may know of a change that has left the vote to those that are down. */
+static bool has_newer_voters(const struct overview_store *store)
+{
+	for (size_t i = 0; i < store->source->voters; i++) {
+		const struct group_status *own = overview_own_status(store, &store->source->voter[i].peer);
+
+		if (own && id_equal(&own->lineage, &store->status.lineage) && own->log_last >= store->status.log_last &&
+			(own->role == RAFT_LEARNER || own->joint))
+			return true;
+	}
+	return false;
+}
+
 /* Recovery is advised only if nothing shows that a quorum of the voters still exists. */
 static const struct problem_kind *cause_of_outage(const struct overview *overview, const struct overview_store *store)
 {
@@ -288,6 +301,8 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 		return &no_quorum_disks;
 	if (store->status.voters == 1 && store->replicas.count == 1 && serving >= quorum)
 		return &no_quorum_alone;
+	if (running < store->source->voters && has_newer_voters(store))
+		return &no_quorum;
 	if (serving >= quorum || cut_off > 0)
 		return &no_quorum_network;
 	if (overview_is_lock_group(store))

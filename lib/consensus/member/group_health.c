@@ -270,7 +270,7 @@ static void judge_set(const struct group *group, const struct voters *voters, st
 /* Whether enough members are up and willing for the next odd number of voters. */
 static bool lacks_voters(const struct group *group)
 {
-	size_t cap = group->options.terms.voters_cap > 0 ? group->options.terms.voters_cap : 5, willing = 0, voters = 0;
+	size_t cap = raft_zones_cap(group->raft), willing = 0, voters = 0;
 	struct group_member member;
 
 	for (size_t n = 0; group_member_at(group, n, &member); n++) {

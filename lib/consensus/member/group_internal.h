@@ -46,6 +46,7 @@
 #include "consensus/member/handle.h"
 #include "consensus/lineage/lineage.h"
 #include "consensus/raft/raft_tuning.h"
+#include "consensus/raft/raft_zones.h"
 #include "consensus/state/snapshot.h"
 #include "consensus/state/sync.h"
 
@@ -306,6 +307,7 @@ struct memory_watch {
 struct group {
 	struct group_options options;
 	enum raft_reluctant_voters reluctant_voters;
+	struct raft_zones zones;
 	bool (*is_busy)(const void *owner);   /* see group_role_set_busy_check */
 	const void *busy_owner;
 	unsigned reluctance;             /* see group_role_set_reluctance; 0: the default */

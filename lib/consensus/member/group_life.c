@@ -35,6 +35,7 @@ void group_raft_start(struct group *group, const struct image *image)
 	group->health.last_at_start = raft_last(group->raft);
 	group->health.replay_until = 0;
 	raft_autopilot_limit_reluctant(group->raft, group->reluctant_voters);
+	raft_zones_set(group->raft, group->zones);
 	if (group->reluctance > 0)
 		raft_election_set_reluctance(group->raft, group->reluctance);
 }

@@ -14,6 +14,7 @@
  *      2. Silent voters without storage are dropped if the others survive more crashes without them.
  *      3. Ready standbys are added, up to the largest odd size within the cap.
  *      4. If T is even, one voter is dropped. Two may stay if they are a pair (raft_pair.c), or if two copies are wanted.
+ *      5. If T is still V, and all are alive, they are spread over their zones (raft_zones.h).
  *
  * These rules keep it from doing harm (B22). T is committed by majorities of V and of T. A voter with storage is never
  * dropped for its silence without a replacement: it may be restarting, and would be missed. A voter without storage
@@ -88,27 +89,31 @@ static size_t live_of(const struct raft *raft, const struct member *member, size
 
 /* ---- candidates ---- */
 
-static bool is_better(const struct peer *a, const struct peer *b)
+static bool is_better(const struct raft *raft, const struct voters *voters, const struct peer *a, const struct peer *b)
 {
 	if (a->preference != b->preference)
 		return a->preference < b->preference;
 	if (a->durable != b->durable)
 		return a->durable;
+	size_t with_a = raft_zones_count(raft, voters, &a->member), with_b = raft_zones_count(raft, voters, &b->member);
+
+	if (with_a != with_b)
+		return with_a < with_b;
 	return a->ready_since < b->ready_since;   /* a tie leaves them in the order of their ids */
 }
 
-static void add_ready(struct plan *plan, struct peer *peer)
+static void add_ready(const struct raft *raft, struct plan *plan, struct peer *peer)
 {
 	size_t place = plan->ready_count;
 
 	if (place == VOTERS_MAX) {
-		if (!is_better(peer, plan->ready[place - 1]))
+		if (!is_better(raft, &plan->before, peer, plan->ready[place - 1]))
 			return;
 		place--;
 	} else {
 		plan->ready_count++;
 	}
-	for (; place > 0 && is_better(peer, plan->ready[place - 1]); place--)
+	for (; place > 0 && is_better(raft, &plan->before, peer, plan->ready[place - 1]); place--)
 		plan->ready[place] = plan->ready[place - 1];
 	plan->ready[place] = peer;
 }
@@ -122,7 +127,7 @@ static void find_ready(const struct raft *raft, struct plan *plan, msec stable)
 		if (peer->ready_since != MSEC_NEVER && raft->now - peer->ready_since >= stable &&
 			is_live(raft, &peer->member) && !voters_have(&plan->before, &peer->member) &&
 			!raft_autopilot_wants_out(raft, &peer->member) && !raft_is_dead(raft, &peer->member))
-			add_ready(plan, peer);
+			add_ready(raft, plan, peer);
 	}
 }
 
@@ -229,7 +234,7 @@ static void drop_silent(const struct raft *raft, struct plan *plan)
 
 static void grow(const struct raft *raft, struct plan *plan)
 {
-	size_t cap = raft->options.voters_cap;
+	size_t cap = raft_zones_cap(raft);
 
 	while (plan->count < cap && plan->ready_used < plan->ready_count) {
 		const struct member *next = &plan->ready[plan->ready_used]->member;
@@ -366,6 +371,20 @@ static void make_odd(const struct raft *raft, struct plan *plan)
 	plan->target[worst] = plan->target[--plan->count];
 }
 
+static void spread(const struct raft *raft, struct plan *plan)
+{
+	struct member standby[VOTERS_MAX];
+	size_t standbys = 0;
+
+	if (!raft->zones.zone_of || plan->ready_used > 0 || plan->count != plan->before.count ||
+		live_of(raft, plan->target, plan->count) < plan->count)
+		return;
+	for (; standbys < plan->ready_count && plan->ready[standbys]->preference == PREFER_NORMAL; standbys++)
+		standby[standbys] = plan->ready[standbys]->member;
+	plan->count = raft_zones_spread(raft, plan->target, plan->count, standby, standbys);
+	plan->lowering += plan->before.count - plan->count;
+}
+
 /* A pair keeps its number for as long as it is in force. */
 static uint64_t pair_of(struct raft *raft, const struct voters *voters, const struct voters *before)
 {
@@ -486,6 +505,7 @@ static bool consider(struct raft *raft)
 	drop_silent(raft, &plan);
 	grow(raft, &plan);
 	make_odd(raft, &plan);
+	spread(raft, &plan);
 	joint.incoming = target_of(raft, &plan);
 	if (voters_equal(&joint.incoming, &joint.outgoing) || !is_allowed(raft, &plan) || should_wait(raft, &plan))
 		return false;

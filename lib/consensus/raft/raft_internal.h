@@ -27,6 +27,7 @@
 #include "core/base/table.h"
 #include "consensus/raft/raft.h"
 #include "consensus/raft/raft_tuning.h"
+#include "consensus/raft/raft_zones.h"
 #include "consensus/raft/raft_wire.h"
 
 #define RAFT_WINDOW_MESSAGES 64              /* appends in flight to one follower, */
@@ -138,6 +139,7 @@ struct raft {
 	raft_pacer *pacer;           /* may be NULL */
 	void *pacer_owner;
 	enum raft_reluctant_voters reluctant_voters;
+	struct raft_zones zones;
 	unsigned reluctance;         /* see raft_tuning.h; 0: the default */
 	struct rng rng;
 	msec now;                    /* of the latest input */

@@ -82,6 +82,34 @@ static void an_observer_never_votes(void **state)
 	cluster_free(c);
 }
 
+/* owner: one letter for each node. */
+static uint64_t zone_of(const void *owner, const struct id *peer)
+{
+	return (uint64_t)((const char *)owner)[cluster_number(peer)];
+}
+
+static void no_zone_keeps_a_majority_of_the_votes(void **state)
+{
+	static const struct {
+		const char *zones;
+		size_t voters;
+	} cases[] = {{"aaaaabc", 3}, {"aaaabbc", 5}};
+
+	(void)state;
+	for (size_t n = 0; n < sizeof cases / sizeof *cases; n++) {
+		struct cluster *c = cluster_new(7, 5);
+
+		for (size_t i = 0; i < 7; i++)
+			raft_zones_set(c->node[i].raft, (struct raft_zones){zone_of, cases[n].zones});
+		cluster_run(c, 4 * SETTLE);
+		assert_int_equal(cluster_voter_count(c, cluster_elect(c, NOBODY)), cases[n].voters);
+		for (size_t i = 0; cases[n].zones[i] == 'a'; i++)
+			cluster_crash(c, i, false);
+		assert_true(cases[n].zones[cluster_elect(c, NOBODY)] != 'a');
+		cluster_free(c);
+	}
+}
+
 static void reluctant_members_yield_to_normal_ones_and_replace_only_one(void **state)
 {
 	struct cluster *c = cluster_new(5, 5);
@@ -621,6 +649,7 @@ int main(void)
 		cmocka_unit_test(two_copies_if_wanted),
 		cmocka_unit_test(it_grows_to_the_cap_and_not_beyond),
 		cmocka_unit_test(an_observer_never_votes),
+		cmocka_unit_test(no_zone_keeps_a_majority_of_the_votes),
 		cmocka_unit_test(reluctant_members_yield_to_normal_ones_and_replace_only_one),
 		cmocka_unit_test(b22_silence_without_a_standby_changes_nothing),
 		cmocka_unit_test(a_silent_voter_is_replaced_in_one_change),

@@ -467,7 +467,8 @@ static void serve(struct bootstrap *bootstrap)
 	if (bootstrap->settings.has_pool)
 		bootstrap->pool = pool_service_open(&(struct pool_options){.session = &bootstrap->session,
 			.stores = bootstrap->stores, .setup = &bootstrap->setup, .data = bootstrap->data,
-			.zone = bootstrap->settings.zone});
+			.locks = bootstrap->keeper, .zone = bootstrap->settings.zone,
+			 .repair_after = settings_repair_after(&bootstrap->settings)});
 }
 
 /* ---- the token ---- */

@@ -148,7 +148,16 @@ static bool is_remnant(const char *name, const struct id *group)
 	return false;
 }
 
-static void run_erase(void *self)
+static void run_erase_store(void *self)
+{
+	struct pool_disk_job *job = self;
+
+	job->error = data_drop_files(job->data, &job->group);
+	if (job->error == ENOENT)
+		job->error = 0;
+}
+
+static void run_erase_all(void *self)
 {
 	struct pool_disk_job *job = self;
 	DIR *listing = opendir(job->data);
@@ -161,9 +170,7 @@ static void run_erase(void *self)
 			directory_remove(path);
 	if (listing)
 		closedir(listing);
-	job->error = data_drop_files(job->data, &job->group);
-	if (job->error == ENOENT)
-		job->error = 0;
+	run_erase_store(job);
 }
 
 /* ---- on the loop ---- */
@@ -208,9 +215,9 @@ void pool_disk_store(struct pool_disk *disk, const struct pool_placement *placem
 	submit(job, run_store);
 }
 
-void pool_disk_erase(struct pool_disk *disk, const struct pool_record *record)
+void pool_disk_erase(struct pool_disk *disk, const struct pool_record *record, enum pool_erasure erasure)
 {
-	submit(new_job(disk, record), run_erase);
+	submit(new_job(disk, record), erasure == ERASE_MOVED ? run_erase_store : run_erase_all);
 }
 
 void pool_disk_remember(struct pool_disk *disk, const struct pool_memory *memory)

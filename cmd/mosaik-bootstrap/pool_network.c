@@ -2,10 +2,10 @@
 #include "cmd/mosaik-bootstrap/pool_network.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <sys/statvfs.h>
 
 #include "cmd/shared/host/participant_data.h"
-#include "cmd/shared/client/placement_group.h"
 #include "cmd/shared/locks/lock_bootstrap.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
@@ -13,6 +13,7 @@
 #include "node/known_stores.h"
 #include "node/node_access.h"
 #include "node/node_card.h"
+#include "node/node_memory.h"
 
 /* In bytes, for one more store. */
 #define DISK_NEEDED (UINT64_C(64) << 20) /* includes the reserve of the streams */
@@ -43,49 +44,83 @@ static bool has_room(const struct pool_network *network, uint64_t free_disk)
 		participant_memory_room(network->options->session) >= MEMORY_NEEDED;
 }
 
+static bool is_tight(const struct pool_network *network, const struct statvfs *disk)
+{
+	const struct memory_totals memory = node_memory_totals(node_of(network));
+
+	return disk->f_bavail < disk->f_blocks / 5 || memory.used > memory.budget - memory.budget / 5;
+}
+
 /* Each change sends the whole card to every node, so the free space changes only by a quarter or more. */
 void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing)
 {
 	struct pool_note *note = &network->note;
 	char text[POOL_NOTE_SIZE];
-	struct statvfs disk;
+	struct statvfs disk = {0};
 	uint64_t free_disk = statvfs(network->options->data, &disk) == 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
 									 : DISK_NEEDED;
 
 	if (free_disk < note->free_disk - note->free_disk / 4 || free_disk > note->free_disk + note->free_disk / 4)
 		note->free_disk = free_disk;
-	note->standing = standing == STANDING_OPEN && !has_room(network, free_disk) ? STANDING_FULL : standing;
+	if (standing == STANDING_OPEN && !has_room(network, free_disk))
+		standing = STANDING_FULL;
+	note->standing = standing == STANDING_OPEN && is_tight(network, &disk) ? STANDING_TIGHT : standing;
 	pool_note_format(note, text);
 	set_note(network, now, POOL_NOTE_SUBJECT, text);
 }
 
-void pool_network_announce_destroyed(struct pool_network *network, msec now, const struct pool_record *record)
+void pool_network_announce_destroyed(struct pool_network *network, uint64_t generation)
 {
-	struct id group = placement_group(record, network->options->session->common);
+	struct id prefix = {{0}};
 
-	pool_note_add_destroyed(network->destroyed, &group);
+	bytes_put_be64(prefix.byte, generation);
+	pool_note_add_destroyed(network->destroyed, &prefix);
+}
+
+void pool_network_announce_replaced(struct pool_network *network, const struct id *peer)
+{
+	pool_note_add_destroyed(network->destroyed, peer);
+}
+
+void pool_network_announce_expected(struct pool_network *network, const struct tombstones *tombstones)
+{
+	const struct id_table *known = &node_known_stores(node_of(network))->stores;
+
+	for (size_t i = 0; i < known->count; i++)
+		if (known_stores_is_expected(known->slot[i].value) &&
+			tombstones_have(tombstones, bytes_get_be64(known->slot[i].key.byte)))
+			pool_note_add_destroyed(network->destroyed, &known->slot[i].key);
+}
+
+void pool_network_flush(struct pool_network *network, msec now)
+{
+	if (strcmp(network->destroyed, network->published) == 0)
+		return;
+	memcpy(network->published, network->destroyed, sizeof network->published);
 	set_note(network, now, POOL_DESTROYED_SUBJECT, network->destroyed);
 }
 
 /* ---- the other daemons ---- */
 
 static enum pool_obstacle obstacle_of(const struct pool_network *network, const struct card *card, const struct pool_note *note,
-	const struct pool_spec *spec)
+	const struct pool_spec *spec, enum pool_purpose purpose)
 {
 	struct id tag;
 
-	if (spec->tag[0] && (id_from_text(spec->tag, &tag) != OK || !id_set_has(&card->tags, &tag)))
-		return OBSTACLE_TAG;
-	if (!node_member_may_serve(node_of(network), &network->registry, &card->peer,
-		    &(struct access_target){spec->kind, spec->name}))
-		return OBSTACLE_PERMISSION;
 	if (note->standing == STANDING_DRAINED)
 		return OBSTACLE_DRAIN;
-	return note->standing == STANDING_OPEN ? OBSTACLE_NONE : OBSTACLE_ROOM;
+	if (spec->tag[0] && (id_from_text(spec->tag, &tag) != OK || !id_set_has(&card->tags, &tag)))
+		return OBSTACLE_TAG;
+	if (spec->kind[0] &&
+		!node_member_may_serve(node_of(network), &network->registry, &card->peer,
+			&(struct access_target){spec->kind, spec->name}))
+		return OBSTACLE_PERMISSION;
+	return note->standing == STANDING_OPEN || (note->standing == STANDING_TIGHT && purpose != FOR_MOVE) ? OBSTACLE_NONE
+													    : OBSTACLE_ROOM;
 }
 
 static struct pool_candidate candidate_of(const struct pool_network *network, const struct group *registry,
-	const struct group_member *member, const struct pool_spec *spec)
+	const struct group_member *member, const struct pool_spec *spec, enum pool_purpose purpose)
 {
 	const struct catalog *catalog = node_catalog(node_of(network));
 	const struct id *peer = &member->member.peer;
@@ -103,8 +138,9 @@ static struct pool_candidate candidate_of(const struct pool_network *network, co
 	snprintf(candidate.zone, sizeof candidate.zone, "%s", note.zone);
 	candidate.run = note.run;
 	candidate.free_disk = note.free_disk;
-	candidate.obstacle = condition_is_disk_fault(member->condition) ? OBSTACLE_ROOM
-									: obstacle_of(network, card, &note, spec);
+	candidate.obstacle = obstacle_of(network, card, &note, spec, purpose);
+	if (candidate.obstacle == OBSTACLE_NONE && condition_is_disk_fault(member->condition))
+		candidate.obstacle = OBSTACLE_ROOM;
 	return candidate;
 }
 
@@ -132,20 +168,16 @@ static enum pool_name_use find_name_use(const struct pool_network *network, cons
 		const struct seen_store *store = known->slot[i].value;
 
 		if (!known_stores_is_expected(store) || !group_name_matches(store->listed, spec->kind, spec->name, &types) ||
-			pool_note_names_destroyed(network->destroyed, &known->slot[i].key))
+			pool_note_names_destroyed(network->destroyed, &known->slot[i].key) ||
+			tombstones_have(&registry->tombstones, bytes_get_be64(known->slot[i].key.byte)))
 			continue;
-		uint64_t generation = listed_generation(catalog, &known->slot[i].key);
-
-		if (generation == 0)
-			use = NAME_IS_SERVED;
-		else if (!tombstones_have(&registry->tombstones, generation))
-			use = NAME_IS_PLACED;
+		use = listed_generation(catalog, &known->slot[i].key) == 0 ? NAME_IS_SERVED : NAME_IS_PLACED;
 	}
 	return use;
 }
 
 void pool_network_look(struct pool_network *network, const struct group *registry, const struct pool_spec *spec,
-	struct pool_view *out)
+	enum pool_purpose purpose, struct pool_view *out)
 {
 	struct profile histories[GROUP_HISTORIES_MAX];
 	struct group_member member;
@@ -153,15 +185,33 @@ void pool_network_look(struct pool_network *network, const struct group *registr
 
 	for (; group_member_at(registry, count, &member); count++) {
 		network->candidate = memory_grow(network->candidate, &network->capacity, count + 1, sizeof *network->candidate);
-		network->candidate[count] = candidate_of(network, registry, &member, spec);
+		network->candidate[count] = candidate_of(network, registry, &member, spec, purpose);
 	}
 	*out = (struct pool_view){.candidate = network->candidate,
 		.count = count,
 		.expect = network->options->setup->expect,
-		.name_use = find_name_use(network, registry_of(group_state(registry)), spec),
+		.name_use = purpose == FOR_MOVE ? NAME_IS_FREE
+						: find_name_use(network, registry_of(group_state(registry)), spec),
 		.is_split = group_histories(registry, histories) > 1,
-		.random = participant_random(),
+		.random = purpose == FOR_MOVE ? 1 : participant_random(),
 		.wall = runtime_wall(network->options->session->runtime)};
+}
+
+bool pool_network_has_changed(struct pool_network *network, const struct group *registry)
+{
+	const struct catalog *catalog = node_catalog(node_of(network));
+	struct id before = network->digest;
+	struct pool_view view;
+
+	pool_network_look(network, registry, &(struct pool_spec){0}, FOR_MOVE, &view);
+	network->digest = (struct id){{view.is_split}};
+	for (const struct pool_candidate *each = view.candidate; each < view.candidate + view.count; each++) {
+		const struct catalog_peer *listed = catalog_find(catalog, &each->peer);
+		const uint64_t facts[] = {each->run, each->obstacle, listed ? listed->entry->card.tags.count : 0};
+
+		network->digest = id_derive(&network->digest, bytes_of(facts, sizeof facts));
+	}
+	return !id_equal(&before, &network->digest);
 }
 
 enum pool_presence pool_network_presence(const struct pool_network *network, const struct group *registry,
@@ -170,6 +220,23 @@ enum pool_presence pool_network_presence(const struct pool_network *network, con
 	if (registry && group_role_is_connected(registry, peer))
 		return PEER_CONNECTED;
 	return catalog_find(node_catalog(node_of(network)), peer) ? PEER_LISTED : PEER_ABSENT;
+}
+
+static uint64_t zone_of(const void *catalog, const struct id *peer)
+{
+	const struct catalog_peer *listed = catalog_find(catalog, peer);
+	struct pool_note note;
+
+	if (!listed || !pool_note_read(&listed->entry->card, &note))
+		return 0;
+	struct id hash = id_hash(bytes_of_text(note.zone));
+
+	return bytes_get_be64(hash.byte) | 1;
+}
+
+struct raft_zones pool_network_zones(const struct pool_network *network)
+{
+	return (struct raft_zones){zone_of, node_catalog(node_of(network))};
 }
 
 /* ---- the first history ---- */

@@ -3,6 +3,7 @@
 #define BOOTSTRAP_POOL_NETWORK_H
 
 #include "cmd/mosaik-bootstrap/pool_service.h"
+#include "consensus/member/group_role.h"
 #include "mesh/discovery/pool_note.h"
 #include "stores/locks/lock_founding.h"
 #include "stores/pool/pool_agent.h"
@@ -12,20 +13,29 @@ struct pool_network {
 	const struct pool_options *options; /* borrowed */
 	struct id registry; /* its group */
 	struct pool_note note; /* as published */
-	char destroyed[POOL_NOTE_SIZE];
+	char destroyed[POOL_NOTE_SIZE], published[POOL_NOTE_SIZE];
 	struct pool_candidate *candidate; /* of the last look */
 	size_t capacity;
+	struct id digest; /* of the candidates */
 };
 
-/* Publishes the note if it has changed. standing: STANDING_OPEN becomes STANDING_FULL without room. Reads files. */
+/* Publishes the note if it has changed. standing: STANDING_OPEN becomes FULL or TIGHT without room. Reads files. */
 void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing);
-void pool_network_announce_destroyed(struct pool_network *network, msec now, const struct pool_record *record);
+void pool_network_announce_destroyed(struct pool_network *network, uint64_t generation);
+void pool_network_announce_replaced(struct pool_network *network, const struct id *peer);
+/* Announces each destroyed store that the node still expects, as after a restart that has lost the dismissal. */
+void pool_network_announce_expected(struct pool_network *network, const struct tombstones *tombstones);
+void pool_network_flush(struct pool_network *network, msec now); /* publishes the announcements */
 
 /* registry: our member. The candidates are valid until the next call. */
 void pool_network_look(struct pool_network *network, const struct group *registry, const struct pool_spec *spec,
-	struct pool_view *out);
+	enum pool_purpose purpose, struct pool_view *out);
+/* Returns whether a daemon, or its standing, has changed since the last call. */
+bool pool_network_has_changed(struct pool_network *network, const struct group *registry);
 enum pool_presence pool_network_presence(const struct pool_network *network, const struct group *registry,
 	const struct id *peer);
+
+struct raft_zones pool_network_zones(const struct pool_network *network); /* valid for as long as the node */
 
 bool pool_network_lists_registry(const struct pool_network *network); /* another node does */
 /* For a daemon whose member of the registry has no history. registry: NULL if it is not open yet. */

@@ -20,6 +20,7 @@
 /* All times are in msec. */
 #define READ_TIMEOUT 3000
 #define PUBLISH_EVERY 5000
+#define REVIEW_EVERY 1000 /* of the other daemons, by the leader of the registry */
 #define FOUNDING_REPORT_AFTER 10000 /* longer than a bootstrap */
 
 struct pool_service {
@@ -32,6 +33,7 @@ struct pool_service {
 	uint64_t ticket; /* of the agent's last request */
 	msec now; /* of the current turn */
 	msec publish_at, founding_check_at;
+	msec review_at; /* MSEC_NEVER: it does not lead */
 	enum pool_standing standing; /* without regard to room */
 	int disk_error; /* the last one */
 	struct pool_fault_tally reported[POOL_FAULTS];
@@ -46,8 +48,14 @@ static struct node *node_of(const struct pool_service *pool)
 
 static void update_replica(void *self, void *replica, const struct pool_placement *placement)
 {
-	if (placement->record.phase != POOL_FOUNDING)
-		stores_set_founded(replica, ((struct pool_service *)self)->now);
+	const struct pool_service *pool = self;
+	const struct pool_record *record = &placement->record;
+	size_t own = pool_record_find(record, &pool->agent.self.peer);
+
+	if (record->phase != POOL_FOUNDING)
+		stores_set_founded(replica, pool->now, record->spec.replicas,
+			own < record->hosts &&
+				(record->host[own].state == POOL_HOST_JOINING || record->host[own].state == POOL_HOST_LEAVING));
 }
 
 static void *open_replica(void *self, const struct pool_placement *placement)
@@ -68,14 +76,46 @@ static struct replica_status inspect_replica(void *self, void *replica)
 
 	(void)self;
 	if (!group)
-		return (struct replica_status){0};
+		return (struct replica_status){.departure = stores_departure(replica)};
 	const struct group_role role = group_role(group);
 	bool leads = group_role_is_current_leader(group);
+	enum readiness readiness = group_role_readiness(group);
 
 	return (struct replica_status){.has_history = role.has_entries,
 		.leads = leads,
 		.is_unused = leads && store_host_may_be_destroyed(stores_host(replica)),
-		.is_final = role.is_final};
+		.is_final = role.is_final,
+		.is_complete = role.is_online && (readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE)};
+}
+
+static enum pool_membership find_member(void *self, void *replica, const struct id *peer)
+{
+	const struct group *group = stores_group(replica);
+	enum pool_membership found = MEMBER_IS_GONE;
+	struct group_member member;
+
+	(void)self;
+	for (size_t n = 0; group && group_member_at(group, n, &member); n++) {
+		if (!id_equal(&member.member.peer, peer))
+			continue;
+		if (member.up)
+			return member.condition == CONDITION_OK && member.preference != PREFER_OBSERVER ? MEMBER_IS_SOUND
+													: MEMBER_IS_IMPAIRED;
+		if (member.voter)
+			found = MEMBER_IS_SILENT_VOTER;
+	}
+	return found;
+}
+
+static void hand_over(void *self, void *replica, uint8_t voters)
+{
+	stores_hand_over(replica, ((struct pool_service *)self)->now, voters);
+}
+
+static void dismiss_voter(void *self, void *replica, const struct id *peer)
+{
+	group_declare_dead(stores_group(replica), ((struct pool_service *)self)->now, peer);
+	stores_wake(replica);
 }
 
 static void finalize_replica(void *self, void *replica)
@@ -99,10 +139,11 @@ static void store_placement(void *self, const struct pool_placement *placement)
 	pool_disk_store(&((struct pool_service *)self)->disk, placement);
 }
 
-static void erase_copy(void *self, const struct pool_record *record)
+static void erase_copy(void *self, const struct pool_record *record, enum pool_erasure erasure)
 {
-	notice("deleting %s '%s', which was destroyed", record->spec.kind, record->spec.name);
-	pool_disk_erase(&((struct pool_service *)self)->disk, record);
+	notice("deleting %s '%s', which was %s", record->spec.kind, record->spec.name,
+		erasure == ERASE_MOVED ? "moved to another host" : "destroyed");
+	pool_disk_erase(&((struct pool_service *)self)->disk, record, erasure);
 }
 
 static void remember(void *self, const struct pool_memory *memory)
@@ -136,17 +177,23 @@ static enum pool_presence find_peer(void *self, const struct id *peer)
 	return pool_network_presence(&pool->network, stores_group(pool->registry), peer);
 }
 
-static void announce_destroyed(void *self, const struct pool_record *record)
+static void announce_destroyed(void *self, uint64_t generation)
 {
-	struct pool_service *pool = self;
+	pool_network_announce_destroyed(&((struct pool_service *)self)->network, generation);
+}
 
-	pool_network_announce_destroyed(&pool->network, pool->now, record);
+static void announce_replaced(void *self, const struct id *peer)
+{
+	pool_network_announce_replaced(&((struct pool_service *)self)->network, peer);
 }
 
 static const struct pool_driver_ops driver = {.open = open_replica,
 	.update = update_replica,
 	.inspect = inspect_replica,
+	.membership = find_member,
 	.finalize = finalize_replica,
+	.hand_over = hand_over,
+	.dismiss = dismiss_voter,
 	.close = close_replica,
 	.store = store_placement,
 	.erase = erase_copy,
@@ -154,7 +201,8 @@ static const struct pool_driver_ops driver = {.open = open_replica,
 	.read = read_registry,
 	.propose = propose,
 	.presence = find_peer,
-	.announce_destroyed = announce_destroyed};
+	.announce_destroyed = announce_destroyed,
+	.announce_replaced = announce_replaced};
 
 static void on_disk(void *self, uint64_t generation, int error)
 {
@@ -174,16 +222,27 @@ static void on_opened(void *self, uint64_t generation)
 
 	if (generation == 0) {
 		registry_set_planner(group_state(stores_group(pool->registry)), &pool->planner);
+		group_role_set_zones(stores_group(pool->registry), pool_network_zones(&pool->network));
 		pool->founding_check_at = now;
 	}
 	pool_agent_on_reopened(&pool->agent, now, generation);
 }
 
-static void look(void *self, const struct pool_spec *spec, struct pool_view *out)
+static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
 {
 	struct pool_service *pool = self;
 
-	pool_network_look(&pool->network, stores_host(pool->registry)->participant.group, spec, out);
+	pool_network_look(&pool->network, stores_host(pool->registry)->participant.group, spec, purpose, out);
+}
+
+static bool can_spare(void *self, uint64_t generation)
+{
+	const struct pool_service *pool = self;
+	const struct group *group = stores_group(pool->registry);
+	struct pool_record record;
+
+	return group && registry_get(registry_of(group_state(group)), generation, &record) &&
+		move_can_spare(registry_of(group_state(group)), &record, &pool->agent.self.peer);
 }
 
 /* ---- faults ---- */
@@ -199,6 +258,9 @@ static const char *const fault_texts[POOL_FAULTS] = {
 				  "'mosaik node remove'",
 	[POOL_FAULT_DUPLICATE] = "was created twice; 'mosaik catalog stores' lists both, and 'destroy --id' deletes one",
 	[POOL_FAULT_BAD_RECORD] = "have a record that this version cannot read",
+	[POOL_FAULT_NO_HOST] = "needs another host, and none fits; see 'Moves' in mosaik-pool(7)",
+	[POOL_FAULT_PAUSED] =
+		"is not repaired, because a third of the pool is down; start those hosts, or run 'mosaik node remove'",
 };
 
 static void report_fault(struct pool_service *pool, enum pool_fault fault)
@@ -314,6 +376,10 @@ static void read_disk(struct pool_service *pool, const struct pool_self *self)
 	pool_disk_read_memory(&pool->disk, &memory);
 	pool_agent_init(&pool->agent, pool->now, self, &memory);
 	pool_agent_attach(&pool->agent, &driver, pool);
+	size_t count = tombstones_count(&pool->agent.memory.tombstones);
+
+	for (size_t n = count > POOL_NOTE_IDS_MAX ? count - POOL_NOTE_IDS_MAX : 0; n < count; n++)
+		announce_destroyed(pool, tombstones_at(&pool->agent.memory.tombstones, n).generation);
 	pool_disk_read_copies(&pool->disk, &pool->agent);
 	if (participant_has_data(&registry, &pool->network.registry))
 		join_registry(pool);
@@ -336,6 +402,7 @@ struct pool_service *pool_service_open(const struct pool_options *options)
 	(void)store_line_group(&line, options->session->common, &pool->network.registry);
 	store_line_fini(&line);
 	options->setup->on_opened = on_opened;
+	options->setup->can_spare = can_spare;
 	options->setup->self = pool;
 	read_disk(pool, &self);
 	return pool;
@@ -383,22 +450,35 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 	if (now >= pool->publish_at || standing_of(pool, drain) != pool->standing) {
 		pool->standing = standing_of(pool, drain);
 		pool_network_publish(&pool->network, now, pool->standing);
+		pool_network_announce_expected(&pool->network, &pool->agent.memory.tombstones);
+		lock_service_set_zones(pool->options.locks, pool_network_zones(&pool->network));
 		pool->publish_at = now + PUBLISH_EVERY;
 	}
 	const struct group *group = stores_group(pool->registry);
 	const struct agent_view view = {.registry = group ? registry_of(group_state(group)) : NULL,
 		.leads = group && group_leads(group),
+		.repair_after = pool->options.repair_after,
 		.wall = runtime_wall(pool->options.session->runtime)};
 
+	if (!view.leads) {
+		pool->review_at = MSEC_NEVER;
+	} else if (pool->review_at == MSEC_NEVER || now >= pool->review_at) {
+		pool->review_at = now + REVIEW_EVERY;
+		if (pool_network_has_changed(&pool->network, group))
+			pool_agent_wake(&pool->agent, now);
+	}
 	pool_agent_turn(&pool->agent, now, &view);
+	pool_network_flush(&pool->network, now);
 	for (enum pool_fault fault = 0; fault < POOL_FAULTS; fault++)
 		report_fault(pool, fault);
 }
 
 msec pool_service_deadline(const struct pool_service *pool)
 {
-	return pool ? msec_min(pool_agent_deadline(&pool->agent), msec_min(pool->publish_at, pool->founding_check_at))
-		    : MSEC_NEVER;
+	if (!pool)
+		return MSEC_NEVER;
+	return msec_min(msec_min(pool_agent_deadline(&pool->agent), pool->review_at),
+		msec_min(pool->publish_at, pool->founding_check_at));
 }
 
 bool pool_service_has_opened(const struct pool_service *pool)

@@ -6,15 +6,18 @@
 #define BOOTSTRAP_POOL_SERVICE_H
 
 #include "cmd/mosaik-bootstrap/stores.h"
+#include "cmd/shared/locks/lock_service.h"
 
 struct pool_service;
 
 struct pool_options { /* everything is borrowed */
 	struct session *session;
 	struct stores *stores;
-	struct stores_setup *setup; /* the service sets its callback */
+	struct stores_setup *setup; /* the service sets its callbacks */
+	struct lock_service *locks; /* NULL: none */
 	const char *data;
 	const char *zone; /* NULL: none */
+	msec repair_after; /* MSEC_NEVER: never */
 };
 
 struct pool_service *pool_service_open(const struct pool_options *options); /* reads the data directory, and blocks */

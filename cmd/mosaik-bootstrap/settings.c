@@ -14,6 +14,8 @@
 #define RELAY_DEFAULT (8 << 20)
 #define RELAY_MIN (64 << 10)     /* a few packets in each slot of its time: quic/relay.c */
 #define EXPECT_MAX 9
+#define REPAIR_AFTER_DEFAULT (10 * 60 * 1000)
+#define REPAIR_AFTER_MIN 5000
 #define PURGE_AFTER_MAX (24 * 3600 * 1000)
 
 #define FIELD(member, type) OPTION_FIELD(struct bootstrap_settings, member, type)
@@ -30,6 +32,8 @@ static const struct option_row rows[] = {
 	{0, "relay", OPTION_SIZE, FIELD(relay, uint64_t), "RATE", "MOSAIK_RELAY", "relay up to RATE bytes per second (default 8M)"},
 	{0, "no-relay", OPTION_FLAG, FIELD(no_relay, bool), NULL, "MOSAIK_NO_RELAY", "do not relay traffic between other nodes"},
 	{0, "pool", OPTION_FLAG, FIELD(has_pool, bool), NULL, NULL, "hold the stores that 'create' makes"},
+	{0, "repair-after", OPTION_TEXT, FIELD(repair_after, const char *), "DUR", NULL,
+		"replace a host that is down for DUR, or never"},
 	{0, "zone", OPTION_TEXT, FIELD(zone, const char *), "NAME", NULL, "name this host's failure domain, for --pool"},
 	{0, "serve", OPTION_TEXTS, FIELD(serve, struct texts), "WORDS", NULL, "run store replicas, such as 'map conf --expect 3'"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap locks and stores with N members"},
@@ -62,6 +66,7 @@ static void check(const void *of)
 		usage_error("--stdio cannot be used with --pool, because the node exits when its connection closes");
 	if (settings->has_pool && settings->common.no_names)
 		usage_error("--pool cannot be used with --no-names, because the registry lists the names of stores and hosts");
+	(void)settings_repair_after(settings);
 	if (settings->zone && (strlen(settings->zone) > ENTRY_HOST_MAX || !card_is_name(bytes_of_text(settings->zone))))
 		usage_error("--zone needs a name of 1 to %d bytes, without control characters", ENTRY_HOST_MAX);
 	if (settings->expect > EXPECT_MAX)
@@ -90,3 +95,14 @@ const struct command command = {
 	.environment_prefix = "MOSAIK_BOOTSTRAP_",
 	.check = check,
 };
+
+msec settings_repair_after(const struct bootstrap_settings *settings)
+{
+	msec span = REPAIR_AFTER_DEFAULT;
+
+	if (settings->repair_after && strcmp(settings->repair_after, "never") == 0)
+		return MSEC_NEVER;
+	if (settings->repair_after && (options_duration(settings->repair_after, &span) != OK || span < REPAIR_AFTER_MIN))
+		usage_error("--repair-after needs a duration of at least 5s, or never");
+	return span;
+}

@@ -17,6 +17,7 @@ struct bootstrap_settings {
 	uint64_t expect;               /* for the lock group, and the default of the serve lines; 0: not given */
 	bool requires_expect;          /* a group without an explicit --expect is only joined, never bootstrapped */
 	bool has_pool;                 /* it holds placed stores */
+	const char *repair_after;      /* NULL: the default */
 	const char *zone;              /* NULL: none */
 	const char *data;              /* NULL: beside the key */
 	bool stdio;                    /* our place in the network is for whoever is at the other end of stdin and stdout */
@@ -29,5 +30,7 @@ struct bootstrap_settings {
 
 extern const struct bootstrap_settings settings_defaults;
 extern const struct command command;
+
+msec settings_repair_after(const struct bootstrap_settings *settings); /* an invalid value exits */
 
 #endif

@@ -53,7 +53,7 @@ struct stores *stores_new(struct session *session, const char *data, struct key_
 /* Whether a drain keeps the store from being opened. */
 static bool stays_closed(const struct served_store *store)
 {
-	return store->is_drained || store->stores->drain == DRAIN_COMPLETE;
+	return store->is_drained || store->handover.is_done || store->stores->drain == DRAIN_COMPLETE;
 }
 
 /* A store's own earlier attempts may have changed the data directory, so the census is valid only for the first. */
@@ -201,6 +201,22 @@ static enum drain_state drain_state_of(const struct served_store *store, msec no
 	return group_drain_state(store->host.participant.group, now, &terms);
 }
 
+static bool is_placed(const struct served_store *store)
+{
+	return store->source == SOURCE_PLACED || store->source == SOURCE_MOVING;
+}
+
+/* A placed store leaves when the pool moves it, and the registry must stay until then. */
+static bool awaits_moves(const struct served_store *store, bool is_forced)
+{
+	if (is_forced || store->source != SOURCE_REGISTRY)
+		return !is_forced && is_placed(store);
+	for (const struct served_store *other = store->stores->first; other; other = other->next)
+		if (is_placed(other) && !other->is_drained)
+			return true;
+	return false;
+}
+
 /* Advances a drain, or undoes a drain or removal that was cancelled. */
 static void drain_store(struct served_store *store, msec now)
 {
@@ -209,7 +225,15 @@ static void drain_store(struct served_store *store, msec now)
 
 	if (store->phase != STORE_SERVED || !group)
 		return;
-	if (store->stores->drain != DRAIN_OFF) {
+	if (store->handover.voters > 0 && store->stores->drain != DRAIN_FORCED) {
+		group_handover_turn(&store->handover, now, group);
+		if (store->handover.is_done) {
+			store->phase = STORE_LEAVING;
+			participant_leave(&store->host.participant, now, EXIT_YES);
+		}
+		return;
+	}
+	if (store->stores->drain != DRAIN_OFF && !awaits_moves(store, store->stores->drain == DRAIN_FORCED)) {
 		enum drain_state state = drain_state_of(store, now, store->stores->drain == DRAIN_FORCED);
 
 		if (state == DRAIN_DONE) {
@@ -637,6 +661,8 @@ static msec store_deadline(const struct served_store *store)
 		return msec_min(due, takeover_deadline(store->takeover));
 	if (store->phase == STORE_SERVED && store->host.participant.group && !store->is_configured)
 		return msec_min(due, store->removal.due);
+	if (stores_group(store) && store->handover.voters > 0 && store->stores->drain != DRAIN_FORCED)
+		due = msec_min(due, store->handover.due);
 	return msec_min(due, participant_deadline(&store->host.participant));
 }
 
@@ -712,6 +738,9 @@ static void survey_served(const struct served_store *store, msec now, struct dra
 
 	if (state != DRAIN_DONE && state != DRAIN_CONFLICT && participant_faults_lacks_ticket(&store->host.participant))
 		drain_survey_add_no_ticket(survey, store->host.line.kind, store->host.line.name);
+	else if (is_placed(store) && !survey->is_forced && state != DRAIN_NO_LEADER && state != DRAIN_CONFLICT)
+		drain_survey_add_move(survey, store->host.line.kind, store->host.line.name,
+			store->stores->setup->can_spare(store->stores->setup->self, store->host.line.generation));
 	else
 		drain_survey_add(survey, store->host.line.kind, store->host.line.name, state);
 }
@@ -723,9 +752,12 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 
 		stores_wake(store);
 		if (store->phase == STORE_SERVED && store->host.participant.group) {
-			if (store->is_configured) /* a removal sends its own probes */
+			if (store->is_configured &&
+				(store->handover.voters == 0 || survey->is_forced)) /* others probe themselves */
 				group_drain_probe(store->host.participant.group, now, survey->began_at);
 			survey_served(store, now, survey);
+		} else if (store->handover.is_done) {
+			drain_survey_add(survey, line->kind, line->name, DRAIN_DONE);
 		} else if (!store->is_drained) {
 			drain_survey_add_closed(survey, line->kind, line->name);
 		} else if (store->phase != STORE_CLOSED) {

@@ -14,6 +14,7 @@
 #include "cmd/shared/host/drain_survey.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
 #include "cmd/shared/session/session.h"
+#include "stores/pool/pool_step.h"
 
 struct served_store;
 struct store_host;
@@ -27,6 +28,7 @@ struct stores_setup {
 	bool requires_expect; /* a store without either is only joined */
 	/* A store of stores_add has been opened, or opened again. generation: 0 for the registry. */
 	void (*on_opened)(void *self, uint64_t generation);
+	bool (*can_spare)(void *self, uint64_t generation); /* the pool can move this host's replica */
 	void *self;
 };
 
@@ -61,8 +63,10 @@ size_t stores_count(const struct stores *stores);
 /* ---- the registry and placed stores, which a reload leaves alone ---- */
 
 struct served_store *stores_add(struct stores *stores, const struct store_line *line); /* takes the line */
-/* From now on, the placed store never bootstraps, and counts for stores_can_serve. */
-void stores_set_founded(struct served_store *store, msec now);
+/* From now on, the placed store never bootstraps. Unless it is moving here or away, it counts for stores_can_serve. */
+void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, bool is_moving);
+void stores_hand_over(struct served_store *store, msec now, uint8_t voters); /* see pool_driver_ops.hand_over */
+enum pool_departure stores_departure(const struct served_store *store);
 /* Closes and frees the store without leaving its group. Returns false, and does nothing, while it is being opened. */
 bool stores_discard(struct served_store *store, msec now);
 struct group *stores_group(const struct served_store *store); /* NULL: it is not served now, or `store` is NULL */

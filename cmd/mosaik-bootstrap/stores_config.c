@@ -110,16 +110,31 @@ struct served_store *stores_add(struct stores *stores, const struct store_line *
 	return *slot;
 }
 
-void stores_set_founded(struct served_store *store, msec now)
+void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, bool is_moving)
 {
-	store->source = SOURCE_PLACED;
+	store->source = is_moving ? SOURCE_MOVING : SOURCE_PLACED;
+	store->host.line.expect = store->host.participant.options.expect = replicas;
 	store->must_join = true;
 	struct group *group = stores_group(store);
 
 	if (!group)
 		return;
 	group_role_set_bootstrap(group, now, BOOTSTRAP_NEVER);
+	group_role_set_expect(group, replicas);
 	stores_wake(store);
+}
+
+void stores_hand_over(struct served_store *store, msec now, uint8_t voters)
+{
+	store->handover = (struct group_handover){.voters = voters, .began_at = now};
+	stores_wake(store);
+}
+
+enum pool_departure stores_departure(const struct served_store *store)
+{
+	if (!store->handover.is_done)
+		return DEPARTURE_NONE;
+	return store->phase == STORE_CLOSED ? DEPARTURE_DONE : DEPARTURE_UNDER_WAY;
 }
 
 size_t stores_count(const struct stores *stores)

@@ -35,10 +35,10 @@ static const char *obstacle_of(const struct served_store *store)
 	return readiness_text(group_role_readiness(store->host.participant.group));
 }
 
-/* The stores work without a quorum of the registry, and a creation that is stuck affects no client. */
+/* The stores work without a quorum of the registry, and neither a stuck creation nor a move affects a client. */
 static const char *health_obstacle(const struct served_store *store)
 {
-	if (!store->is_configured || store->source == SOURCE_FOUNDING)
+	if (!store->is_configured || store->source == SOURCE_FOUNDING || store->source == SOURCE_MOVING)
 		return NULL;
 	if (store->source != SOURCE_REGISTRY)
 		return obstacle_of(store);

@@ -24,7 +24,8 @@ enum store_source {
 	SOURCE_LINE,
 	SOURCE_REGISTRY,
 	SOURCE_FOUNDING, /* placed, but it has never accepted a write */
-	SOURCE_PLACED
+	SOURCE_PLACED,
+	SOURCE_MOVING /* placed, and this replica is the source or the target of a move */
 };
 
 struct served_store {
@@ -51,6 +52,7 @@ struct served_store {
 	msec replayed_at;
 	struct memory_shortage shortage; /* of the last attempt */
 	bool opens_alone;            /* concurrent loads may have taken the memory that it lacked */
+	struct group_handover handover; /* of a placed store */
 	struct group_removal removal; /* STORE_SERVED, but not configured */
 };
 

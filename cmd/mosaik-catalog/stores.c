@@ -108,7 +108,9 @@ static const char *state_of(const struct store_row *row)
 {
 	if (row->record && row->record->phase != POOL_LIVE)
 		return row->record->phase == POOL_FOUNDING ? "creating" : "destroying";
-	return row->listed && row->listed->source && row->listed->status.health.level != HEALTH_DOWN ? "live" : "down";
+	if (!row->listed || !row->listed->source || row->listed->status.health.level == HEALTH_DOWN)
+		return "down";
+	return row->record && pool_record_count(row->record, POOL_HOST_LISTED) < row->record->hosts ? "moving" : "live";
 }
 
 static void put_row(struct listing *listing, const struct store_list *list, const struct store_row *row)
@@ -120,14 +122,15 @@ static void put_row(struct listing *listing, const struct store_list *list, cons
 	listing_text(listing, KIND, row->name.kind);
 	listing_name(listing, NAME, &row->id, row->name.name);
 	for (size_t i = 0; row->record && i < row->record->hosts; i++)
-		if (row->record->host[i].state == POOL_HOST_LISTED)
+		if (row->record->host[i].state != POOL_HOST_REMOVED && row->record->host[i].state != POOL_HOST_DELETED)
 			(void)put_host(listing, list, row, &row->record->host[i].peer, row->record->host[i].name);
 	TABLE_EACH (const struct overview_replica, replica, replicas) {
 		up += replica->has_report;
 		if (!row->record)
 			is_placed |= put_host(listing, list, row, &replica->node->peer, replica->node->host);
 	}
-	listing_number(listing, REPLICAS, row->record ? row->record->spec.replicas : u64_max(row->listed->expect, 1));
+	listing_number(listing, REPLICAS,
+		row->record ? row->record->spec.replicas : u64_max(row->listed ? row->listed->expect : 0, 1));
 	listing_number(listing, UP, up);
 	listing_figure(listing, SIZE, row->listed ? row->listed->disk_bytes : OVERVIEW_UNKNOWN);
 	listing_text(listing, SOURCE, bytes_of_text(is_placed ? "placed" : "served"));

@@ -34,6 +34,14 @@ int collection_destroy_run(const struct collection_invocation *invocation)
 	return placement_destroy(&settings->common, &store, settings->id, settings->placement.force);
 }
 
+int collection_scale_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	const struct access_target store = {collection_kind_name(invocation->kind), invocation->store};
+
+	return placement_scale(&settings->common, &store, settings->id, settings->placement.replicas);
+}
+
 int collection_status_run(const struct collection_invocation *invocation)
 {
 	return repair_status(collection_repair(invocation), STATUS_WHOLE);

@@ -79,7 +79,7 @@ static const struct api_rule rules[API_MEMBERS] = {
 	[API_KEEP] = {"keep", SYNTAX_DURATION, 1, OFFSET_MAX},
 	[API_KEEP_BYTES] = {"keep_bytes", SYNTAX_NUMBER, 1, OFFSET_MAX},
 	[API_ATTEMPTS] = {"attempts", SYNTAX_NUMBER, 1, UINT32_MAX},
-	[API_REPLICAS] = {"replicas", SYNTAX_NUMBER, 1, POOL_HOSTS_MAX},
+	[API_REPLICAS] = {"replicas", SYNTAX_NUMBER, 1, POOL_REPLICAS_MAX},
 	[API_ON] = {"on", SYNTAX_TEXT, 0, 0},
 	[API_FORCE] = {"force", SYNTAX_FLAG, 1, 1},
 };

@@ -8,6 +8,7 @@
 #include "cmd/mosaik-node/recover.h"
 #include "cmd/mosaik-node/rekey.h"
 #include "cmd/shared/client/dismiss.h"
+#include "cmd/shared/client/placement.h"
 #include "cmd/shared/client/remove.h"
 
 #define TIMEOUT_DEFAULT 60000 /* msec */
@@ -28,6 +29,12 @@ static int remove_run(const struct node_settings *settings)
 {
 	options_require_network(&settings->common);
 	return remove_everywhere(&settings->common, &settings->keys, settings->operand);
+}
+
+static int rebalance_run(const struct node_settings *settings)
+{
+	options_require_network(&settings->common);
+	return placement_rebalance(&settings->common);
 }
 
 static int dismiss_run(const struct node_settings *settings)
@@ -61,6 +68,8 @@ static const struct node_row subcommands[] = {
 	{{"end-upgrade", "", "allow new features, and give up the downgrade",
 		 .options = "json columns key ticket raw-ticket require-ticket"},
 		end_upgrade_run, NODE_IS_NETWORK_WIDE, NULL},
+	{{"rebalance", "", "spread the placed stores evenly over the pool", .options = ""}, rebalance_run, NODE_IS_NETWORK_WIDE,
+		NULL},
 	{.row.name = NULL},
 };
 

@@ -289,6 +289,8 @@ static void turn(struct publication *self, msec now)
 			(void)remote_retry(self->remote, fact.reason);
 	if (was_starting && appender->phase != APPENDER_STARTING)
 		remote_pin_group(self->remote);
+	if (self->settings->data)
+		remote_follow_successor(self->remote);
 	store_first_run(self);
 	appender->batching = choose_batching(self);
 	if (self->signal != 0 && !self->forwarder.input.is_urgent) {

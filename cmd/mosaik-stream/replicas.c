@@ -26,6 +26,14 @@ int replicas_create(const struct stream_invocation *invocation)
 	return placed_line_create(&settings->common, line, &settings->placement);
 }
 
+int replicas_scale(const struct stream_invocation *invocation)
+{
+	const struct stream_settings *settings = invocation->settings;
+
+	return placement_scale(&settings->common, &(struct access_target){STREAM_KIND, invocation->name}, settings->id,
+		settings->placement.replicas);
+}
+
 int replicas_destroy(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;

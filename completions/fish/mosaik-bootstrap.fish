@@ -28,6 +28,7 @@ complete -c mosaik-bootstrap -l expect -x -d 'bootstrap locks and stores with th
 complete -c mosaik-bootstrap -l require-expect -d 'bootstrap nothing without --expect'
 complete -c mosaik-bootstrap -l no-relay -d 'do not relay traffic between other nodes'
 complete -c mosaik-bootstrap -l pool -d 'hold the stores that create makes'
+complete -c mosaik-bootstrap -l repair-after -x -d 'replace a host that is down for this long'
 complete -c mosaik-bootstrap -l zone -x -d 'name the failure domain of this host'
 complete -c mosaik-bootstrap -l purge-after -x -d 'remove nodes that are silent for this long'
 complete -c mosaik-bootstrap -l ticket -r -F -d 'present this ticket'

@@ -329,6 +329,9 @@ static void dismiss_destroyed(struct known_stores *known, msec wall, const char 
 	for (size_t i = 0; note && i < known->stores.count; i++) {
 		struct seen_store *store = known->stores.slot[i].value;
 
+		if (store->kind == KNOWN_DAEMON && store->fate != FATE_PRESENT && store->fate != FATE_DISMISSED &&
+			pool_note_names_destroyed(note, &known->stores.slot[i].key))
+			set_fate(known, store, FATE_DISMISSED, store->absent_since);
 		if (store->kind != KNOWN_STORE || store->dismissed == KNOWN_DESTROYED ||
 			!pool_note_names_destroyed(note, &known->stores.slot[i].key))
 			continue;
@@ -371,8 +374,6 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	make_room(known, wall, false);
 	CATALOG_EACH (peer, catalog)
 		observe_node(known, &peer->entry->card);
-	CATALOG_EACH (peer, catalog)
-		dismiss_destroyed(known, wall, pool_note_destroyed(&peer->entry->card));
 	TABLE_EACH (struct seen_store, store, &known->stores) {
 		if (store->rival_revision == known->revision && store->origin_revision != known->revision) {
 			store->is_durable = true;
@@ -381,6 +382,8 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 			judge_absence(known, wall, catalog, store);
 		}
 	}
+	CATALOG_EACH (peer, catalog)
+		dismiss_destroyed(known, wall, pool_note_destroyed(&peer->entry->card));
 }
 
 msec known_stores_deadline(const struct known_stores *known, const struct catalog *catalog)

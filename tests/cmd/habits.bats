@@ -55,10 +55,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 
 @test "a missing store names the command that creates it" {
 	run -69 mosaik-map put m k v
-	[[ $output == *'mosaik map serve m'* ]]
+	[[ $output == *'mosaik bootstrap --pool -n '*'mosaik map create m'* ]]
 	ready mosaik-consume other
 	run -69 mosaik-stream info s
-	[[ $output == *'serve s -n '*' --data DIR --keep'* ]]
+	[[ $output == *'mosaik stream create s'* ]]
 }
 
 @test "beside daemons with data, a missing store names a serve line" {

@@ -48,7 +48,7 @@ load pool
 	run -0 --separate-stderr mosaik stream create orders --keep 1w
 	[ -z "$stderr" ]
 	run -65 --separate-stderr mosaik stream create orders --keep 1G
-	[[ $stderr == *"its --keep is 7d, not 1G"* ]]
+	[[ $stderr == *"its --keep was 7d, not 1G"* ]]
 	run -65 mosaik stream create orders --keep 7d --replicas 3
 	[ "$(mosaik consume orders --peek --from begin --to end)" = first ]
 }
@@ -92,6 +92,60 @@ load pool
 	done
 	grep 'error\[destroyed\]' consumer.err
 	grep 'error\[destroyed\]' publisher.err
+}
+
+@test "a running spool holds its records for the next stream of that name" {
+	start h1
+	mosaik stream create -q orders
+	echo first >lines
+	background mosaik produce --replicated --data spool --file lines orders 2>publisher.err
+	[ "$(mosaik consume orders --from begin -c 1)" = first ]
+	mosaik stream destroy orders --force
+	mosaik stream create -q orders
+	echo second >>lines
+	eventually grep 'stream release' publisher.err
+	mosaik stream release orders
+	mosaik consume orders --from begin --idle "$(scaled 3)" | tail -n 1 | grep -x second
+}
+
+@test "a daemon that has lost the dismissal of a destroyed store frees its name" {
+	start h1
+	mosaik map create -q conf
+	stop h1
+	cp h1/known-stores* .
+	start h1
+	mosaik map destroy conf
+	stop h1
+	cp known-stores* h1
+	start h1
+	eventually mosaik status
+	mosaik map create -q conf
+}
+
+@test "a changed retention causes no warning" {
+	start h1
+	mosaik stream create -q orders --keep 7d
+	mosaik stream keep orders 30d
+	stop h1
+	run -1 grep warning h1.err
+}
+
+@test "restore --create fills an empty pool" {
+	start h1
+	mosaik map create -q conf -T str:u64
+	mosaik pqueue create -q jobs --capacity 5
+	mosaik stream create -q orders --keep 7d
+	mosaik map put conf k 1
+	mosaik produce --replicated orders -m record
+	mosaik backup save saved
+	stop h1
+	background mosaik bootstrap --pool --data h2 >/dev/null 2>h2.err
+	mosaik backup restore saved --all --create
+	mosaik map create conf -T str:u64
+	mosaik pqueue create jobs --capacity 5
+	mosaik stream create orders --keep 7d
+	[ "$(mosaik map get conf k)" = 1 ]
+	[ "$(mosaik consume orders --from begin --to end)" = record ]
 }
 
 @test "too few hosts leave nothing behind, and the error names the cause" {

@@ -53,9 +53,19 @@ load pool
 	start h3 --expect 3 --metrics "$address"
 	eventually curl -fs "http://$address/health"
 	has_copies 6
+	eventually mosaik status
 	crash h1
 	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
 	[ "$(mosaik consume orders --peek --from begin --to end -w "$(scaled 20)")" = record ]
+}
+
+@test "the records follow a change of the host name" {
+	three
+	mosaik map create conf
+	stop h3
+	start h3 --expect 3 --name renamed
+	is_renamed() { column conf hosts | grep renamed; }
+	eventually is_renamed
 }
 
 @test "a lost registry is filled again, with its tombstones" {

@@ -40,12 +40,13 @@ static void check_files(struct bytes input)
 	buffer_fini(&file);
 }
 
-static void look(void *self, const struct pool_spec *spec, struct pool_view *out)
+static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
 {
 	static const struct pool_candidate host = {.peer = {{1}}, .name = "a", .run = 1};
 
 	(void)self;
 	(void)spec;
+	(void)purpose;
 	*out = (struct pool_view){.candidate = &host, .count = 1, .random = 1};
 }
 

@@ -87,6 +87,8 @@ void pool_sim_rewind_registry(struct pool_sim *sim, size_t side, size_t count)
 	while (registry->count > count)
 		blob_drop(registry->entry[--registry->count]);
 	registry->history = ++sim->serial;
+	for (size_t n = 0; n < sim->stores; n++)
+		sim->store[n].was_rewound = true;
 }
 
 void pool_sim_heal(struct pool_sim *sim, size_t kept_side)
@@ -117,7 +119,7 @@ static enum pool_name_use find_name_use(const struct sim_pool_host *host, const 
 	return NAME_IS_FREE;
 }
 
-static void look(void *self, const struct pool_spec *spec, struct pool_view *out)
+static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
 {
 	const struct sim_pool_host *host = self;
 	struct pool_sim *sim = host->sim;
@@ -127,12 +129,14 @@ static void look(void *self, const struct pool_spec *spec, struct pool_view *out
 
 		*candidate = (struct pool_candidate){.peer = sim->host[i].disk.key,
 			.run = sim->host[i].agent.self.run,
-			.obstacle = reaches(host, &sim->host[i]) ? OBSTACLE_NONE : OBSTACLE_DOWN};
+			.obstacle = sim->host[i].is_drained ? OBSTACLE_DRAIN : OBSTACLE_NONE};
+		if (!reaches(host, &sim->host[i]))
+			candidate->obstacle = OBSTACLE_DOWN;
 		snprintf(candidate->name, sizeof candidate->name, "h%zu", i);
 		snprintf(candidate->zone, sizeof candidate->zone, "z%zu", i % 3);
 	}
-	*out = (struct pool_view){sim->candidate, POOL_SIM_HOSTS, 3, find_name_use(host, spec), false, sim->stores + 1,
-		WALL_AHEAD + sim->now};
+	*out = (struct pool_view){sim->candidate, POOL_SIM_HOSTS, 3,
+		purpose == FOR_MOVE ? NAME_IS_FREE : find_name_use(host, spec), false, sim->stores + 1, WALL_AHEAD + sim->now};
 }
 
 enum pool_verdict pool_sim_request(struct sim_pool_host *host, struct pool_progress *progress)
@@ -156,7 +160,10 @@ enum pool_verdict pool_sim_request(struct sim_pool_host *host, struct pool_progr
 		error = state->ops->prepare(state->self, &(struct state_proposer){0}, buffer_bytes(&encoded), &bytes);
 		ASSERT(error == OK);
 		if (request->verb == POOL_CREATE)
-			sim->store[sim->stores++].spec = request->spec;
+			sim->store[sim->stores++] = (struct sim_store){.spec = request->spec,
+				.least_replicas = request->spec.replicas};
+		if (request->verb == POOL_SCALE && request->spec.replicas < sim->store[request->generation - 1].least_replicas)
+			sim->store[request->generation - 1].least_replicas = request->spec.replicas;
 		if (request->verb == POOL_DESTROY_FORCED)
 			sim->store[request->generation - 1].may_be_deleted = true;
 		if (request->verb == POOL_DESTROY)
@@ -191,9 +198,63 @@ static void *open_replica(void *self, const struct pool_placement *placement)
 static struct replica_status inspect_replica(void *self, void *replica)
 {
 	const struct sim_directory *directory = directory_of(self, replica);
-	bool leads = ((const struct sim_replica *)replica)->leads;
+	const struct sim_replica *own = replica;
 
-	return (struct replica_status){directory->has_history, leads, leads && directory->writes == 0, directory->is_final};
+	return (struct replica_status){.has_history = directory->has_history,
+		.leads = own->leads,
+		.is_unused = own->leads && directory->writes == 0,
+		.is_final = directory->is_final,
+		.is_complete = directory->has_history,
+		.departure = own->departure};
+}
+
+static bool is_member(const struct sim_pool_host *host, size_t n)
+{
+	return host->replica[n].is_open && host->replica[n].departure == DEPARTURE_NONE;
+}
+
+static enum pool_membership find_member(void *self, void *replica, const struct id *peer)
+{
+	const struct sim_pool_host *host = self;
+	size_t n = (size_t)((const struct sim_replica *)replica - host->replica);
+	const struct sim_store *store = &host->sim->store[n];
+
+	for (const struct sim_pool_host *other = host->sim->host; other < host->sim->host + POOL_SIM_HOSTS; other++)
+		if (id_equal(&other->disk.key, peer) && reaches(host, other) && is_member(other, n))
+			return other->disk.directory[n].has_history && !other->replica[n].is_observer ? MEMBER_IS_SOUND
+												      : MEMBER_IS_IMPAIRED;
+	for (size_t i = 0; i < store->voters; i++)
+		if (id_equal(&store->voter[i].key, peer))
+			return MEMBER_IS_SILENT_VOTER;
+	return MEMBER_IS_GONE;
+}
+
+static void hand_over(void *self, void *replica, uint8_t voters)
+{
+	struct sim_replica *own = replica;
+
+	(void)self;
+	own->handover = voters;
+	own->is_observer = false;
+	own->departure = DEPARTURE_NONE;
+}
+
+static void dismiss_voter(void *self, void *replica, const struct id *peer)
+{
+	const struct sim_pool_host *host = self;
+	struct sim_store *store = &host->sim->store[(const struct sim_replica *)replica - host->replica];
+
+	for (size_t i = 0; i < store->voters; i++)
+		store->voter[i].is_dismissed |= id_equal(&store->voter[i].key, peer);
+}
+
+static size_t voter_index(const struct sim_store *store, uint64_t incarnation)
+{
+	size_t at = 0;
+
+	while (at < store->voters && store->voter[at].incarnation != incarnation)
+		at++;
+	return at;
 }
 
 static void finalize_replica(void *self, void *replica)
@@ -209,8 +270,8 @@ static bool close_replica(void *self, void *replica, struct pool_voters *voters)
 
 	if (chance(host->sim, 20))
 		return false;
-	if (directory->is_voter)
-		*voters = (struct pool_voters){directory->configuration, directory->placement.record.spec.replicas};
+	if (directory->voters > 0)
+		*voters = (struct pool_voters){directory->configuration, directory->voters};
 	*(struct sim_replica *)replica = (struct sim_replica){0};
 	return true;
 }
@@ -228,13 +289,20 @@ static void store_placement(void *self, const struct pool_placement *placement)
 	(void)add_task(self, (struct sim_pool_task){TASK_STORE, .placement = *placement});
 }
 
-static void erase_copy(void *self, const struct pool_record *record)
+static void erase_copy(void *self, const struct pool_record *record, enum pool_erasure erasure)
 {
 	struct sim_pool_host *host = self;
 	const struct sim_store *store = &host->sim->store[index_of(record)];
 
-	pool_sim_require(host->sim, store->may_be_deleted || (store->may_be_checked && store->writes == 0),
-		"a copy was deleted without a destroy");
+	if (erasure == ERASE_MOVED)
+		pool_sim_require(host->sim,
+			store->voters > 0 &&
+				voter_index(store, host->disk.directory[index_of(record)].incarnation) == store->voters,
+			"the copy of a voter was deleted");
+	else
+		pool_sim_require(host->sim, store->may_be_deleted || (store->may_be_checked && store->writes == 0),
+			"a copy was deleted without a destroy");
+	host->sim->handovers += erasure == ERASE_MOVED;
 	(void)add_task(host, (struct sim_pool_task){TASK_ERASE, .placement.record = *record});
 }
 
@@ -263,16 +331,23 @@ static enum pool_presence find_peer(void *self, const struct id *peer)
 	return PEER_ABSENT;
 }
 
-static void announce_destroyed(void *self, const struct pool_record *record)
+static void announce_destroyed(void *self, uint64_t generation)
 {
 	struct pool_sim *sim = ((struct sim_pool_host *)self)->sim;
-	const struct sim_store *store = &sim->store[index_of(record)];
+	const struct sim_store *store = &sim->store[generation - 1];
 
 	pool_sim_require(sim, store->may_be_deleted || store->is_final, "a live store was announced as destroyed");
 }
 
-static const struct pool_driver_ops driver = {open_replica, update_replica, inspect_replica, finalize_replica, close_replica,
-	store_placement, erase_copy, remember, read_registry, propose, find_peer, announce_destroyed};
+static void announce_replaced(void *self, const struct id *peer)
+{
+	pool_sim_require(((struct sim_pool_host *)self)->sim, find_peer(self, peer) == PEER_ABSENT,
+		"a live daemon was replaced");
+}
+
+static const struct pool_driver_ops driver = {open_replica, update_replica, inspect_replica, find_member, finalize_replica,
+	hand_over, dismiss_voter, close_replica, store_placement, erase_copy, remember, read_registry, propose, find_peer,
+	announce_destroyed, announce_replaced};
 
 static void complete_task(struct sim_pool_host *host, struct sim_pool_task *task)
 {
@@ -344,7 +419,8 @@ static void run_host(struct sim_pool_host *host)
 {
 	struct pool_sim *sim = host->sim;
 	struct buffer result = {0};
-	const struct agent_view view = {registry_of(&host->registry), host == sim->host, WALL_AHEAD + sim->now};
+	const struct agent_view view = {registry_of(&host->registry), host == sim->host, POOL_SIM_REPAIR_AFTER,
+		WALL_AHEAD + sim->now};
 
 	(void)catch_up(host, rng_below(&sim->rng, 4), &result);
 	buffer_fini(&result);
@@ -356,6 +432,8 @@ static void run_host(struct sim_pool_host *host)
 		host->task[i] = host->task[--host->tasks];
 		complete_task(host, &task);
 	}
+	if (view.leads && sim->now % 1000 == 0)
+		pool_agent_wake(&host->agent, sim->now);
 	pool_agent_turn(&host->agent, sim->now, &view);
 }
 
@@ -367,13 +445,9 @@ struct sim_members {
 	size_t count, voters, founders, with_history;
 };
 
-static size_t voter_index(const struct sim_store *store, uint64_t incarnation)
+static bool is_voter(const struct sim_pool_host *host, size_t n)
 {
-	size_t at = 0;
-
-	while (at < POOL_HOSTS_MAX && store->voter[at] != incarnation)
-		at++;
-	return at;
+	return voter_index(&host->sim->store[n], host->disk.directory[n].incarnation) < host->sim->store[n].voters;
 }
 
 static struct sim_members find_members(struct pool_sim *sim, size_t n, size_t side)
@@ -383,63 +457,117 @@ static struct sim_members find_members(struct pool_sim *sim, size_t n, size_t si
 	for (struct sim_pool_host *host = sim->host; host < sim->host + POOL_SIM_HOSTS; host++) {
 		const struct sim_directory *directory = &host->disk.directory[n];
 
-		if (host->side != side || !host->replica[n].is_open)
+		if (host->side != side || !is_member(host, n))
 			continue;
 		members.host[members.count++] = host;
 		members.with_history += directory->has_history;
 		members.founders += host->replica[n].may_bootstrap && !directory->has_history;
-		members.voters += directory->has_history &&
-			voter_index(&sim->store[n], directory->incarnation) < POOL_HOSTS_MAX;
+		members.voters += directory->has_history && is_voter(host, n);
 	}
 	return members;
 }
 
-/* A standby takes the vote of a voter that is absent. */
-static void promote(struct pool_sim *sim, size_t n, const struct sim_members *members, uint64_t standby)
+static bool is_eligible(const struct sim_pool_host *host, size_t n)
+{
+	return host->disk.directory[n].has_history && !host->replica[n].is_observer;
+}
+
+static bool is_present(const struct sim_members *members, size_t n, const struct sim_voter *voter)
+{
+	for (size_t i = 0; i < members->count; i++)
+		if (members->host[i]->disk.directory[n].incarnation == voter->incarnation &&
+			members->host[i]->disk.directory[n].has_history)
+			return true;
+	return false;
+}
+
+/* Like the autopilot: the voters that are present, standbys in place of the silent ones, and the largest odd number. */
+static void choose_voters(struct pool_sim *sim, size_t n, const struct sim_members *members)
 {
 	struct sim_store *store = &sim->store[n];
+	struct sim_voter next[POOL_SIM_HOSTS + POOL_REPLICAS_MAX];
+	size_t count = 0, kept = 0;
 
-	for (size_t at = 0; at < store->spec.replicas; at++) {
-		size_t i = 0;
+	for (size_t standbys = 0; standbys < 2; standbys++)
+		for (struct sim_pool_host *const *host = members->host; host < members->host + members->count; host++)
+			if (is_eligible(*host, n) && is_voter(*host, n) != (standbys == 1))
+				next[count++] = (struct sim_voter){(*host)->disk.directory[n].incarnation, (*host)->disk.key,
+					false};
+	for (size_t i = 0; i < store->voters && count < store->voters; i++)
+		if (!is_present(members, n, &store->voter[i]) && !store->voter[i].is_dismissed)
+			next[count++] = store->voter[i];
+	if (count == 0)
+		return;
+	count = count > POOL_REPLICAS_MAX ? POOL_REPLICAS_MAX : count - (count % 2 == 0);
+	for (size_t i = 0; i < count; i++)
+		kept += voter_index(store, next[i].incarnation) < store->voters;
+	if (kept != count || count != store->voters)
+		store->configuration = ++sim->serial;
+	store->has_moved |= store->voters > 0 && (kept != count || count != store->voters);
+	memcpy(store->voter, next, count * sizeof *next);
+	store->voters = count;
+}
 
-		while (i < members->count && members->host[i]->disk.directory[n].incarnation != store->voter[at])
-			i++;
-		if (i == members->count) {
-			store->voter[at] = standby;
-			store->configuration = ++sim->serial;
-			return;
-		}
-	}
+/* Like group_handover_turn. */
+static void advance_handover(struct sim_pool_host *host, size_t n, const struct sim_members *members)
+{
+	struct sim_replica *replica = &host->replica[n];
+	const struct sim_store *store = &host->sim->store[n];
+	size_t others = 0;
+
+	if (replica->handover == 0 || !host->disk.directory[n].has_history)
+		return;
+	for (size_t i = 0; i < members->count; i++)
+		others += members->host[i] != host && is_eligible(members->host[i], n);
+	if (replica->is_observer && !is_voter(host, n) && members->voters == store->voters &&
+		store->voters >= replica->handover)
+		replica->departure = DEPARTURE_DONE;
+	else
+		replica->is_observer = others >= replica->handover &&
+			(!replica->is_observer || members->voters == store->voters);
 }
 
 static void replicate(struct pool_sim *sim, size_t n, const struct sim_members *members)
 {
 	struct sim_store *store = &sim->store[n];
+	size_t before = store->voters;
 
 	for (size_t i = 0; i < members->count; i++) {
 		store->is_final |= members->host[i]->replica[n].must_finalize && store->writes == 0;
-		if (voter_index(store, members->host[i]->disk.directory[n].incarnation) == POOL_HOSTS_MAX)
-			promote(sim, n, members, members->host[i]->disk.directory[n].incarnation);
+		advance_handover(members->host[i], n, members);
 	}
+	choose_voters(sim, n, members);
+	pool_sim_require(sim, store->voters >= before || store->voters >= store->least_replicas,
+		"a move has left a store with fewer voters than its replicas");
 	for (size_t i = 0; i < members->count; i++) {
 		struct sim_directory *directory = &members->host[i]->disk.directory[n];
 
+		if (!directory->has_history && !chance(sim, 10))
+			continue;
 		if (!directory->has_history)
 			pool_agent_wake(&members->host[i]->agent, sim->now);
 		*directory = (struct sim_directory){directory->incarnation, directory->placement, true, store->is_final,
-			store->writes, store->configuration, voter_index(store, directory->incarnation) < POOL_HOSTS_MAX};
+			store->writes, store->configuration, (uint8_t)(is_voter(members->host[i], n) ? store->voters : 0)};
 	}
+}
+
+static void bootstrap(struct pool_sim *sim, size_t n, const struct sim_members *members)
+{
+	pool_sim_require(sim, ++sim->store[n].bootstraps == 1, "a generation was bootstrapped twice");
+	for (size_t i = 0; i < members->count; i++)
+		members->host[i]->disk.directory[n].has_history = members->host[i]->replica[n].may_bootstrap;
 }
 
 /* Returns whether the store has a leader on this side. */
 static bool run_store(struct pool_sim *sim, size_t n, size_t side)
 {
 	struct sim_members members = find_members(sim, n, side);
-	struct sim_store *store = &sim->store[n];
-	bool is_led = members.voters > store->spec.replicas / 2U;
+	const struct sim_store *store = &sim->store[n];
+	bool is_led = members.voters > store->voters / 2;
+	const struct sim_pool_host *leader = NULL;
 
 	if (members.with_history == 0 && members.founders >= store->spec.replicas) {
-		pool_sim_require(sim, ++store->bootstraps == 1, "a generation was bootstrapped twice");
+		bootstrap(sim, n, &members);
 		is_led = true;
 	}
 	if (is_led)
@@ -447,9 +575,11 @@ static bool run_store(struct pool_sim *sim, size_t n, size_t side)
 	for (size_t i = 0; i < members.count; i++) {
 		struct sim_replica *replica = &members.host[i]->replica[n];
 
-		if (replica->leads != (is_led && i == 0))
+		if (is_led && !leader && is_voter(members.host[i], n))
+			leader = members.host[i];
+		if (replica->leads != (leader == members.host[i]))
 			pool_agent_wake(&members.host[i]->agent, sim->now);
-		replica->leads = is_led && i == 0;
+		replica->leads = leader == members.host[i];
 		replica->must_finalize = false;
 	}
 	return is_led;
@@ -462,7 +592,8 @@ bool pool_sim_write(struct pool_sim *sim, size_t n)
 
 	if (!run_store(sim, n, side) || store->is_final)
 		return false;
-	pool_sim_require(sim, !store->is_destroyed || store->was_restored, "a destroyed store has confirmed a write");
+	pool_sim_require(sim, !store->is_destroyed || store->was_restored || (store->has_moved && store->was_rewound),
+		"a destroyed store has confirmed a write");
 	store->writes++;
 	return run_store(sim, n, side);
 }

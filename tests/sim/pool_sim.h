@@ -9,10 +9,11 @@
 #include "stores/pool/pool_agent.h"
 #include "stores/pool/pool_request.h"
 
-#define POOL_SIM_HOSTS 5
+#define POOL_SIM_HOSTS 6
 #define POOL_SIM_STORES 96 /* generations in one run */
 #define POOL_SIM_TASKS 256 /* in flight at one host */
-#define POOL_SIM_LOG 2048
+#define POOL_SIM_LOG 4096
+#define POOL_SIM_REPAIR_AFTER 5000 /* msec */
 
 /* The directory of one store on one host. */
 struct sim_directory {
@@ -21,7 +22,7 @@ struct sim_directory {
 	bool has_history, is_final;
 	uint64_t writes;
 	uint64_t configuration; /* the number of the voters that it last had */
-	bool is_voter; /* in that configuration */
+	uint8_t voters; /* in that configuration; 0: it is not one of them */
 };
 
 struct sim_pool_disk {
@@ -31,7 +32,9 @@ struct sim_pool_disk {
 };
 
 struct sim_replica {
-	bool is_open, may_bootstrap, leads, must_finalize;
+	bool is_open, may_bootstrap, leads, must_finalize, is_observer;
+	uint8_t handover;
+	enum pool_departure departure;
 };
 
 struct sim_pool_task {
@@ -43,7 +46,7 @@ struct sim_pool_task {
 
 struct sim_pool_host {
 	struct pool_sim *sim;
-	bool is_up, is_disk_full;
+	bool is_up, is_disk_full, is_drained;
 	size_t side; /* of a partition */
 	struct sim_pool_disk disk;
 	struct pool_agent agent;
@@ -62,11 +65,19 @@ struct sim_registry {
 	size_t count;
 };
 
+struct sim_voter {
+	uint64_t incarnation;
+	struct id key;
+	bool is_dismissed;
+};
+
 /* The oracle's view of the generation with this index, plus 1. */
 struct sim_store {
 	struct pool_spec spec;
+	uint8_t least_replicas; /* that were ever requested */
 	unsigned bootstraps;
-	uint64_t voter[POOL_HOSTS_MAX]; /* incarnations */
+	struct sim_voter voter[POOL_REPLICAS_MAX];
+	size_t voters;
 	uint64_t configuration;
 	uint64_t writes; /* confirmed */
 	bool is_final;
@@ -74,6 +85,7 @@ struct sim_store {
 	bool may_be_checked; /* another destroy was requested */
 	bool is_destroyed; /* a destroy has succeeded */
 	bool was_restored; /* a host has returned with a backup of it */
+	bool has_moved, was_rewound; /* with both, its record may have omitted voters */
 };
 
 struct pool_sim {
@@ -84,6 +96,7 @@ struct pool_sim {
 	struct sim_registry registry[2]; /* by side */
 	struct sim_store store[POOL_SIM_STORES];
 	size_t stores;
+	uint64_t handovers; /* that have ended */
 	uint64_t serial; /* for keys, runs, incarnations and histories */
 	struct pool_candidate candidate[POOL_SIM_HOSTS];
 };

@@ -1,5 +1,5 @@
 /*
- * pool_test.c - clients create, fill and destroy stores of a few names, while hosts and the registry fail.
+ * pool_test.c - clients create, fill, scale and destroy stores of a few names, while hosts and the registry fail.
  */
 #include <inttypes.h>
 #include <setjmp.h>
@@ -31,17 +31,20 @@ enum {
 	SPLIT,
 	MISSED_DESTROYS,
 	DUPLICATES,
+	HANDOVERS,
+	REPAIRS,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"creations", "destructions", "refused destructions", "wiped hosts",
 	"wiped founders", "rolled-back hosts", "lost registries", "rolled-back registries", "split registries",
-	"copies that missed a destroy and a re-creation", "names with two generations"};
+	"copies that missed a destroy and a re-creation", "names with two generations", "handovers", "timed repairs"};
 
 struct pool_run {
 	struct pool_sim *sim;
 	struct pool_progress client[CLIENTS]; /* verb 0: idle */
 	struct sim_pool_disk backup; /* of the first host */
+	struct id wiped; /* the last key that has ended */
 	uint64_t *count;
 	bool is_verbose;
 };
@@ -61,11 +64,14 @@ static void trace(const struct pool_run *run, const char *event, size_t number)
 
 static void begin_request(const struct pool_run *run, struct pool_progress *client)
 {
-	static const enum pool_verb verbs[] = {POOL_CREATE, POOL_CREATE, POOL_DESTROY, POOL_DESTROY_FORCED};
+	static const enum pool_verb verbs[] = {POOL_CREATE, POOL_CREATE, POOL_CREATE, POOL_DESTROY, POOL_DESTROY_FORCED,
+		POOL_SCALE, POOL_REBALANCE, POOL_REMOVE_HOST};
 	size_t name = draw(run, NAMES);
 
-	*client = (struct pool_progress){.request = {verbs[draw(run, 4)], {"set", .types = "str"}}};
+	*client = (struct pool_progress){.request = {verbs[draw(run, 8)], {"set", .types = "str"}, .peer = run->wiped}};
 	client->request.spec.replicas = name == 0 ? 1 : name == 1 ? 5 : 3;
+	if (client->request.verb == POOL_SCALE)
+		client->request.spec.replicas = (uint8_t)(1 + 2 * draw(run, 3));
 	snprintf(client->request.spec.name, sizeof client->request.spec.name, "s%zu", name);
 }
 
@@ -86,11 +92,11 @@ static void run_client(struct pool_run *run, struct pool_progress *client)
 		begin_request(run, client);
 	enum pool_verdict verdict = pool_sim_request(&run->sim->host[draw(run, POOL_SIM_HOSTS)], client);
 
-	if (verdict == POOL_DONE && request->verb != POOL_CREATE) {
+	if (verdict == POOL_DONE && (request->verb == POOL_DESTROY || request->verb == POOL_DESTROY_FORCED)) {
 		trace(run, "destroyed generation", request->generation);
 		run->sim->store[request->generation - 1].is_destroyed = true;
 		run->count[DESTROYED]++;
-	} else if (verdict == POOL_DONE && client->change != PROGRESS_UNSENT) {
+	} else if (verdict == POOL_DONE && request->verb == POOL_CREATE && client->change != PROGRESS_UNSENT) {
 		trace(run, "created up to generation", run->sim->stores);
 		count_missed(run, &request->spec);
 		run->count[CREATED]++;
@@ -108,6 +114,7 @@ static void wipe_host(struct pool_run *run, struct sim_pool_host *host)
 	for (size_t n = 0; n < run->sim->stores; n++)
 		run->count[WIPED_FOUNDERS] += host->disk.directory[n].placement.is_founder;
 	run->count[WIPED]++;
+	run->wiped = host->disk.key;
 	pool_sim_crash(host);
 	pool_sim_wipe(host);
 }
@@ -189,6 +196,8 @@ static void inject_fault(struct pool_run *run)
 		restore_host(run);
 	else if (number < 28)
 		host->is_disk_full = number == 23;
+	else if (number < 40)
+		host->is_drained = number < 31;
 	else if (number < 90)
 		pool_sim_start(host);
 }
@@ -197,7 +206,7 @@ static void inject_fault(struct pool_run *run)
 
 static void stay_calm(struct pool_sim *sim)
 {
-	for (size_t step = 0; step < CALM_STEPS / 2; step++)
+	for (size_t step = 0; step < CALM_STEPS; step++)
 		pool_sim_advance(sim, STEP);
 }
 
@@ -228,7 +237,7 @@ static void check_store(struct pool_sim *sim, size_t n)
 		has_tombstone |= tombstones_have(&host->agent.memory.tombstones, n + 1);
 		is_led |= host->replica[n].leads;
 		copies += directory->incarnation != 0;
-		complete += directory->is_voter && directory->writes == sim->store[n].writes;
+		complete += directory->voters > 0 && directory->writes == sim->store[n].writes;
 	}
 	bool has_record = registry_get(registry, n + 1, &record);
 
@@ -236,15 +245,17 @@ static void check_store(struct pool_sim *sim, size_t n)
 		pool_sim_require(sim, copies == 0 && !has_record && tombstones_have(&registry->tombstones, n + 1),
 			"a store with a tombstone has a copy or a record");
 	else if (is_led || has_record)
-		pool_sim_require(sim, is_led && has_record && record.phase == POOL_LIVE && complete == record.spec.replicas,
-			"a live store lacks its record or a replica");
+		pool_sim_require(sim,
+			is_led && has_record && record.phase == POOL_LIVE && complete == record.spec.replicas &&
+				copies == complete && !pool_record_is_moving(&record),
+			"a live store lacks its record or a replica, or is still moving");
 }
 
 static void end_faults(struct pool_sim *sim)
 {
 	pool_sim_heal(sim, 0);
 	for (size_t i = 0; i < POOL_SIM_HOSTS; i++) {
-		sim->host[i].is_disk_full = false;
+		sim->host[i].is_disk_full = sim->host[i].is_drained = false;
 		pool_sim_start(&sim->host[i]);
 	}
 	stay_calm(sim);
@@ -255,6 +266,31 @@ static void end_faults(struct pool_sim *sim)
 	for (size_t i = 0; i < POOL_SIM_HOSTS; i++)
 		pool_sim_require(sim, pool_agent_is_settled(&sim->host[i].agent) && sim->host[i].tasks == 0,
 			"a daemon has not come to rest");
+}
+
+/* A third of the pool fails, and one of those hosts returns. */
+static void lose_hosts(struct pool_run *run)
+{
+	struct pool_sim *sim = run->sim;
+	const struct registry *registry = registry_of(&sim->host[0].registry);
+	struct sim_pool_host *dead = &sim->host[POOL_SIM_HOSTS - 1];
+	size_t entries = sim->registry[0].count;
+	struct pool_record record;
+
+	for (size_t n = 0; n < registry_count(registry); n++)
+		run->count[REPAIRS] += registry_at(registry, n, &record) && record.spec.replicas > 1 &&
+			pool_record_find(&record, &dead->disk.key) < record.hosts;
+	pool_sim_crash(dead);
+	pool_sim_crash(dead - 1);
+	stay_calm(sim);
+	pool_sim_require(sim, sim->registry[0].count == entries, "a repair has begun while a third of the pool was absent");
+	pool_sim_start(dead - 1);
+	stay_calm(sim);
+	for (size_t n = 0; n < registry_count(registry); n++)
+		pool_sim_require(sim,
+			registry_at(registry, n, &record) && !pool_record_is_moving(&record) &&
+				(record.spec.replicas == 1 || pool_record_find(&record, &dead->disk.key) == record.hosts),
+			"a dead host was not replaced");
 }
 
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
@@ -273,6 +309,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		pool_sim_advance(sim, STEP);
 	}
 	end_faults(sim);
+	lose_hosts(run);
+	count[HANDOVERS] += sim->handovers;
 	const char *failure = sim->failure;
 
 	pool_sim_free(sim);

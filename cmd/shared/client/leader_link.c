@@ -70,6 +70,12 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 
 enum error leader_link_send(struct leader_search *search, struct leader_link *link, struct client_request request)
 {
+	return leader_link_ask(search, link, request, NULL);
+}
+
+enum error leader_link_ask(struct leader_search *search, struct leader_link *link, struct client_request request,
+	struct buffer *answer)
+{
 	struct client_fact result = {.reason = ERROR_NOT_LEADER};
 	struct group_client client;
 
@@ -80,6 +86,8 @@ enum error leader_link_send(struct leader_search *search, struct leader_link *li
 		group_client_call(&client, now, &call);
 		run(search->client, &client, &call);
 		result = group_client_end_call(&client, &call);
+		if (answer && result.reason == OK)
+			buffer_append(answer, result.bytes);
 		blob_drop(result.message);
 	}
 	group_client_fini(&client);

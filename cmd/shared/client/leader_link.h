@@ -28,6 +28,9 @@ struct leader_link {
 MUST_CHECK enum error leader_link_status(struct leader_search *search, struct leader_link *link);
 /* Sends a request to the member that `status` is from, and returns its outcome. */
 enum error leader_link_send(struct leader_search *search, struct leader_link *link, struct client_request request);
+/* The same, and appends the bytes of the answer to *answer, unless that is NULL. */
+enum error leader_link_ask(struct leader_search *search, struct leader_link *link, struct client_request request,
+	struct buffer *answer);
 /* Returns whether the peer has shown a host certificate without `serve` on the group. */
 bool leader_link_is_barred(struct leader_search *search, struct leader_link *link, const struct id *peer);
 

@@ -349,6 +349,16 @@ bool remote_member_has(const struct remote *remote, uint64_t skills)
 	return (catalog_skills(catalog_client_catalog(&remote->catalog), &remote->client.member) & skills) == skills;
 }
 
+void remote_follow_successor(struct remote *remote)
+{
+	if (remote->pinned[0] && remote_is_destroyed(remote)) {
+		remote->wanted.id = NULL;
+		group_client_pin(&remote->client, NULL);
+	} else if (remote->pinned[0] && !remote->wanted.id && remote->client.state == MEMBER_CONNECTED) {
+		remote_pin_group(remote);
+	}
+}
+
 void remote_pin_group(struct remote *remote)
 {
 	id_format(&remote->client.last_group, remote->pinned);

@@ -93,6 +93,7 @@ bool remote_members_have(const struct remote *remote, uint64_t skills);
 /* Whether the current member has these capabilities. */
 bool remote_member_has(const struct remote *remote, uint64_t skills);
 void remote_pin_group(struct remote *remote); /* after CLIENT_UP: never fail over to another group of the same name */
+void remote_follow_successor(struct remote *remote); /* in each turn: moves that pin on once its group is destroyed */
 void remote_require(struct remote *remote, uint64_t skills); /* no member without them is dialled from now on */
 /* Like remote_has_capabilities, but prints an error if it returns false. */
 bool remote_check_capability(struct remote *remote, uint64_t skill);

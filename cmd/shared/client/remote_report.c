@@ -8,7 +8,7 @@
 
 #include "client/survey/upgrade.h"
 #include "cmd/shared/client/isolation.h"
-#include "cmd/shared/client/placement.h"
+#include "mesh/discovery/pool_note.h"
 #include "cmd/shared/session/refusal.h"
 #include "node/known_stores.h"
 
@@ -87,6 +87,21 @@ static bool report_faults(struct remote *remote)
 	return has_faults;
 }
 
+static bool may_be_placed(const struct remote_wanted *wanted)
+{
+	return strcmp(wanted->kind, "group") != 0 && !wanted->key_path;
+}
+
+static bool has_pool(const struct catalog *catalog)
+{
+	struct pool_note note;
+
+	CATALOG_EACH (peer, catalog)
+		if (pool_note_read(&peer->entry->card, &note) && note.standing != STANDING_UPGRADING)
+			return true;
+	return false;
+}
+
 const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
 {
 	const struct remote_wanted *wanted = &remote->wanted;
@@ -95,9 +110,14 @@ const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADV
 	if (wanted->missing)
 		return "";
 	options_network_words(&remote->catalog.common, network);
-	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s %s --data DIR%s &'",
-		wanted->kind, wanted->kind, strcmp(wanted->kind, "group") == 0 ? "join" : "serve", wanted->name, network,
-		strcmp(wanted->kind, "stream") == 0 ? " --keep 7d --expect 1" : "");
+	if (may_be_placed(wanted)) {
+		snprintf(out, REMOTE_ADVICE_SIZE,
+			"; if the %s is new, start 'mosaik bootstrap --pool %s &', and run 'mosaik %s create %s'", wanted->kind,
+			network, wanted->kind, wanted->name);
+		return out;
+	}
+	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s %s --data DIR &'", wanted->kind,
+		wanted->kind, strcmp(wanted->kind, "group") == 0 ? "join" : "serve", wanted->name, network);
 	return out;
 }
 
@@ -107,8 +127,7 @@ static const char *creation_advice(const struct remote *remote, char out[REMOTE_
 	const struct remote_wanted *wanted = &remote->wanted;
 	size_t daemons = 0;
 
-	if (placement_has_registry(catalog_client_catalog(&remote->catalog)) && strcmp(wanted->kind, "group") != 0 &&
-		!wanted->key_path) {
+	if (has_pool(catalog_client_catalog(&remote->catalog)) && may_be_placed(wanted)) {
 		snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, run 'mosaik %s create %s'", wanted->kind, wanted->kind,
 			wanted->name);
 		return out;

@@ -14,6 +14,7 @@
 #include "cmd/shared/client/tour.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/shared/options/group_key.h"
+#include "node/known_stores.h"
 #include "stores/pool/pool_request.h"
 
 /* All times are in msec. */
@@ -24,6 +25,7 @@ struct remove_run {
 	struct tour tour;
 	struct removal removal;
 	const char *peer;
+	bool awaits_moves; /* the pool may be replacing the node, which keeps its votes in placed stores until then */
 };
 
 static msec now_of(const struct remove_run *run)
@@ -134,12 +136,64 @@ static int refuse_if_alive(struct remove_run *run)
 
 /* ---- the removal ---- */
 
+static bool is_pending_registry(const struct tour_group *group)
+{
+	return group->state == STORE_PENDING && strcmp(group->kind, REGISTRY_KIND) == 0;
+}
+
+static bool is_placed(const struct remove_run *run, const struct tour_group *group)
+{
+	CATALOG_EACH (peer, catalog_client_catalog(run->tour.search.client))
+		if (known_origin_of(&peer->entry->card, &group->link.group).generation != 0)
+			return true;
+	return false;
+}
+
+/* Returns whether the registry has yet to mark the peer as removed, or is replacing it. */
+static bool update_registry(struct remove_run *run, struct tour_group *registry, const struct id *peer)
+{
+	struct pool_answer *answer = memory_new(sizeof *answer);
+	struct buffer encoded = {0}, received = {0};
+
+	pool_request_encode(&(struct pool_request){.verb = POOL_REMOVE_HOST, .peer = *peer}, &encoded);
+	struct client_request request = {.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&encoded)};
+
+	if (leader_link_ask(&run->tour.search, &registry->link, request, &received) != OK ||
+		pool_answer_decode(buffer_bytes(&received), answer) != OK)
+		answer->verdict = POOL_AWAITS_MOVES;
+	request.kind = REQUEST_PROPOSE;
+	if (answer->verdict == POOL_NEEDS_CHANGE)
+		registry->was_asked |= tour_ask(&run->tour, registry, request) == OK;
+	bool is_final = pool_verdict_is_final(answer->verdict);
+
+	buffer_fini(&encoded);
+	buffer_fini(&received);
+	memory_free(answer);
+	return !is_final;
+}
+
+static bool must_wait(struct remove_run *run, struct tour_group *group)
+{
+	size_t registries = 0;
+
+	for (size_t i = 0; i < run->tour.groups.count; i++)
+		registries += is_pending_registry(tour_at(&run->tour, i));
+	if (!is_pending_registry(group))
+		return registries > 0 && run->awaits_moves && is_placed(run, group);
+	run->awaits_moves = false;
+	for (size_t i = 0; i < run->removal.named.count; i++)
+		run->awaits_moves |= update_registry(run, group, &run->removal.named.slot[i].key);
+	return run->awaits_moves;
+}
+
 static void step(void *self, struct tour_group *group)
 {
 	struct remove_run *run = self;
 	struct client_request request = {.kind = REQUEST_ADMIN, .verb = VERB_DECLARE_DEAD};
 	enum removal_verdict verdict = removal_judge(&run->removal, &group->link.status, &request.peer);
 
+	if (verdict != REMOVAL_ALIVE && must_wait(run, group))
+		return;
 	if (verdict == REMOVAL_DECLARE) {
 		group->was_asked = true;
 		(void)tour_ask(&run->tour, group, request);
@@ -150,31 +204,6 @@ static void step(void *self, struct tour_group *group)
 		if (group->was_asked && group->link.status.status.voters == 1)
 			warn("%s now has one voter and survives no crash: it needs three replicas", group->title);
 	}
-}
-
-/* Placed stores then no longer wait for these hosts. The registry refuses a request that would change nothing. */
-static void update_registry(struct remove_run *run, struct tour_group *registry, const struct id *peer)
-{
-	struct buffer command = {0};
-	enum error error = OK;
-
-	pool_request_encode(&(struct pool_request){.verb = POOL_REMOVE_HOST, .peer = *peer}, &command);
-	while (error != ERROR_BUSY && registry->state == STORE_FINISHED) {
-		error = tour_ask(&run->tour, registry,
-			(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)});
-		if (error != OK && error != ERROR_BUSY && registry->state == STORE_FINISHED &&
-			!(tour_pause(&run->tour) && tour_refresh(&run->tour, registry)))
-			registry->state = STORE_PENDING;
-	}
-	buffer_fini(&command);
-}
-
-static void update_registries(struct remove_run *run)
-{
-	for (size_t i = 0; i < run->tour.groups.count; i++)
-		for (size_t n = 0; strcmp(tour_at(&run->tour, i)->kind, REGISTRY_KIND) == 0 && n < run->removal.named.count;
-			n++)
-			update_registry(run, tour_at(&run->tour, i), &run->removal.named.slot[n].key);
 }
 
 static int report_group(const struct remove_run *run, const struct tour_group *group)
@@ -255,8 +284,9 @@ static int remove_peer(struct remove_run *run)
 	status = refuse_if_alive(run);
 	if (status != EXIT_YES)
 		return status;
+	for (size_t i = 0; i < run->tour.groups.count; i++)
+		run->awaits_moves |= is_pending_registry(tour_at(&run->tour, i));
 	tour_repeat(&run->tour, step, run);
-	update_registries(run);
 	status = run->tour.search.client->over != 0 ? run->tour.search.client->over : report_groups(run);
 	for (size_t i = 0; i < run->tour.groups.count; i++)
 		had_vote |= tour_at(&run->tour, i)->was_asked;

@@ -113,8 +113,8 @@ int data_label_report(const struct participant_options *options, const struct st
 	id_format(&rival->group, group);
 	if (rival->kind == STORE_OTHER_OPTIONS && store_label_generation(&rival->label) != options->generation)
 		report("options", NULL,
-			"'%s/%s' holds another %s '%s', which %s. Destroy or drop one of the two, or use another name",
-			options->data, group, options->kind, options->name,
+			"'%s/%s' holds another %s '%s', which %s. Move that directory away, or use another name", options->data,
+			group, options->kind, options->name,
 			store_label_generation(&rival->label) != 0 ? "the pool has placed" : "was served without the pool");
 	else if (rival->kind == STORE_OTHER_OPTIONS)
 		report_options(options, rival, group);

@@ -38,6 +38,17 @@ void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, c
 	append(&survey->unsettled, kind, name, text); /* a validator may still be running */
 }
 
+void drain_survey_add_move(struct drain_survey *survey, const char *kind, const char *name, bool has_target)
+{
+	const char *text = has_target ? "is being moved to another host"
+				      : "fits on no other host of the pool; add one, lower its replicas, or use --force";
+
+	append(&survey->pending, kind, name, text);
+	survey->verifying += has_target;
+	if (!has_target)
+		append(&survey->refusing, kind, name, text);
+}
+
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name)
 {
 	static const char text[] = "is not open on this host, so its vote cannot be handed over; see the daemon's log";

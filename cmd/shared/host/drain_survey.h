@@ -19,7 +19,7 @@ struct drain_survey {
 	struct buffer pending;   /* one line for each group that has not been left */
 	struct buffer refusing;  /* the lines of those that cannot be left */
 	struct buffer unsettled; /* the lines of those for which that is not known yet */
-	size_t verifying;        /* groups in DRAIN_VERIFYING, which can take long without a fault */
+	size_t verifying;        /* groups that verify or move, which can take long without a fault */
 };
 
 /* What is known of this node's vote in a store that it does not serve. */
@@ -29,6 +29,7 @@ enum unserved_vote { UNSERVED_ASKED, UNSERVED_VOTER, UNSERVED_UNKNOWN };
 void drain_survey_add(struct drain_survey *survey, const char *kind, const char *name, enum drain_state state);
 /* For a store that this node cannot leave because its own ticket is not valid. */
 void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, const char *name);
+void drain_survey_add_move(struct drain_survey *survey, const char *kind, const char *name, bool has_target); /* placed */
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name);
 void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, const char *name, enum unserved_vote vote);
 /* Replaces the reasons of all groups that have not been left, because a revoked host can leave none. */

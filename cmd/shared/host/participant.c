@@ -564,6 +564,8 @@ void participant_turn(struct participant *participant, msec now)
 	if (participant->group)
 		participant_quarantine_turn(participant, now);
 	other_secret_turn(participant, now);
+	if (participant->group && participant->online_changed_at == 0)
+		participant->online_changed_at = now;
 	if (participant->group && !participant->is_online && !participant->is_leaving &&
 		!participant_faults_lacks_ticket(participant) && participant->quarantine.phase != QUARANTINE_WAITING)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,

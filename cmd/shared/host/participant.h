@@ -84,7 +84,7 @@ struct participant {
 	int key_lock;                    /* descriptor that locks the key kept with the data; -1: none */
 	bool is_leaving;
 	bool is_online;
-	msec online_changed_at;          /* 0: never */
+	msec online_changed_at;          /* or its first turn; 0: neither */
 	enum member_condition told_disk;        /* the disk fault that was last reported, or CONDITION_OK */
 	msec measure_at;                 /* when the disk is measured next */
 	struct participant_size size;

@@ -140,7 +140,9 @@ static void report_retention(struct stream_faults *faults)
 	struct stream_retention retention = stream_state_summary(group_state(faults->participant->group))->retention;
 	char in_force[RETENTION_TEXT_SIZE], configured[RETENTION_TEXT_SIZE];
 
-	if (!is_same(retention, faults->in_force) && !is_same(retention, faults->configured)) {
+	/* A placed stream has no option that could be corrected. */
+	if (faults->participant->options.generation == 0 && !is_same(retention, faults->in_force) &&
+		!is_same(retention, faults->configured)) {
 		retention_text_format(retention, in_force);
 		retention_text_format(faults->configured, configured);
 		warn("stream '%s' has the retention '%s', not '%s': --keep applies only to a new stream, "

@@ -46,7 +46,7 @@ static struct pool_spec spec_of(const struct store_line *line, const struct plac
 		.replicas = (uint8_t)settings->replicas};
 	const char *types = group_name_read(line->listed).types;
 
-	if (settings->replicas > POOL_HOSTS_MAX || (settings->replicas != 0 && settings->replicas % 2 == 0))
+	if (settings->replicas > POOL_REPLICAS_MAX || (settings->replicas != 0 && settings->replicas % 2 == 0))
 		usage_error("--replicas must be 1, 3 or 5");
 	if (settings->tag && (strlen(settings->tag) > POOL_NAME_MAX || !card_is_name(bytes_of_text(settings->tag))))
 		usage_error("--on needs a tag of 1 to %d bytes, without control characters", POOL_NAME_MAX);

@@ -85,7 +85,7 @@ static bool allows_request(const struct host_certificate *certificate, struct by
 
 	if (pool_request_decode(command, &request) != OK)
 		return false;
-	if (request.verb != POOL_REMOVE_HOST)
+	if (request.verb != POOL_REMOVE_HOST && request.verb != POOL_REBALANCE)
 		target = (struct access_target){request.spec.kind, request.spec.name};
 	return host_may(certificate, ACCESS_SERVE, &target);
 }

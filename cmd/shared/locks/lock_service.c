@@ -486,6 +486,12 @@ struct lock_service *lock_service_open_beside(const struct participant *first)
 			.replicas = options->expect});
 }
 
+void lock_service_set_zones(struct lock_service *lock_service, struct raft_zones zones)
+{
+	if (lock_service && lock_service->participant.group)
+		group_role_set_zones(lock_service->participant.group, zones);
+}
+
 void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas)
 {
 	if (lock_service)

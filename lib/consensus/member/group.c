@@ -39,6 +39,8 @@ struct id group_id_of(const struct group_terms *terms, const struct state *state
 	if (terms->generation != 0)
 		cbor_put_uint(&text, terms->generation);
 	id = id_keyed(&terms->key, buffer_bytes(&text));
+	if (terms->generation != 0)
+		bytes_put_be64(id.byte, terms->generation);
 	buffer_fini(&text);
 	buffer_fini(&signature);
 	return id;

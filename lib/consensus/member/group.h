@@ -37,7 +37,7 @@ struct group_terms {
 	uint64_t generation;             /* of a placed store, whose founders are exactly `expect` members; 0: it is served */
 };
 
-/* BLAKE3 over key, the terms that matter and the signature of the state. */
+/* BLAKE3 over key, the terms that matter and the signature of the state. A generation replaces its first 8 bytes. */
 struct id group_id_of(const struct group_terms *terms, const struct state *state);
 
 struct group_options {

@@ -126,10 +126,10 @@ static enum drain_state while_moving(const struct group *group)
 }
 
 /* The leader may be unable to use a standby that answers us. We then take the vote back, and do not try again at once. */
-static bool has_too_few_voters(const struct group *group, msec now)
+static bool has_too_few_voters(const struct group *group, msec now, size_t wanted)
 {
-	return committed(group)->incoming.count < VOTERS_WANTED ||
-		(has_vote(group) && group->drain.shrunk_at != 0 && now - group->drain.shrunk_at < SHRUNK_PAUSE);
+	return committed(group)->incoming.count < wanted ||
+		(wanted > 1 && has_vote(group) && group->drain.shrunk_at != 0 && now - group->drain.shrunk_at < SHRUNK_PAUSE);
 }
 
 /* A quorum of the new voters has the entry that removed our vote, and therefore every command before it. */
@@ -149,6 +149,7 @@ static enum drain_state after_moving(const struct group *group, const struct suc
 enum drain_state group_drain_state(const struct group *group, msec now, const struct drain_terms *terms)
 {
 	struct group_role role = group_role(group);
+	size_t wanted = terms->voters > 0 ? terms->voters : VOTERS_WANTED;
 	struct successors others;
 
 	if (!role.has_entries)
@@ -164,13 +165,13 @@ enum drain_state group_drain_state(const struct group *group, msec now, const st
 		return DRAIN_DONE;
 	if (others.on_disk == 0)
 		return DRAIN_ONLY_COPY;
-	if (others.eligible < VOTERS_WANTED && !terms->is_forced)
+	if (others.eligible < wanted && !terms->is_forced)
 		return DRAIN_ONE_VOTER;
 	if (others.unanswered > 0)
 		return DRAIN_UNANSWERED;
-	if (others.copies == 0 || (others.caught_up < VOTERS_WANTED && !terms->is_forced))
+	if (others.copies == 0 || (others.caught_up < wanted && !terms->is_forced))
 		return DRAIN_CATCHING_UP;
-	if (has_too_few_voters(group, now) && !terms->is_forced)
+	if (has_too_few_voters(group, now, wanted) && !terms->is_forced)
 		return DRAIN_WEAK_VOTERS;
 	if (others.unverified > 0)
 		return DRAIN_VERIFYING;

@@ -17,6 +17,7 @@ struct drain_terms {
 	bool is_forced; /* the group may be left with one voter */
 	bool is_reader; /* the member is configured as an observer */
 	bool is_empty;  /* the state has no content */
+	uint8_t voters; /* that must remain, unless it is forced; 0: three */
 };
 
 enum drain_state {

@@ -61,3 +61,22 @@ void group_removal_turn(struct group_removal *removal, msec now, struct group *g
 	if (now >= removal->due)
 		removal->due = now + (removal->phase == REMOVAL_BLOCKED ? STEP_BLOCKED : STEP);
 }
+
+void group_handover_turn(struct group_handover *handover, msec now, struct group *group)
+{
+	const struct group_role role = group_role(group);
+
+	if (now < handover->due)
+		return;
+	handover->due = now + STEP;
+	if (!role.has_entries) /* it cannot know that another member has the data */
+		return;
+	group_drain_probe(group, now, handover->began_at);
+	enum drain_state state = group_drain_state(group, now, &(struct drain_terms){.voters = handover->voters});
+	enum preference wanted = group_drain_preference(state, PREFER_NORMAL);
+
+	/* Even a standby first becomes an observer, so that the leader does not promote it while it leaves. */
+	handover->is_done = state == DRAIN_DONE && role.preference == PREFER_OBSERVER;
+	if (wanted != role.preference)
+		group_role_prefer(group, now, wanted);
+}

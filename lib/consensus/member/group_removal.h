@@ -29,4 +29,15 @@ struct group_removal {
  */
 void group_removal_turn(struct group_removal *removal, msec now, struct group *group, enum preference own, bool is_empty);
 
+/* A drain of one group that is never forced, so that the copy may be deleted. The owner sets the first two fields. */
+struct group_handover {
+	uint8_t voters; /* that must remain */
+	msec began_at; /* greater than 0 */
+	msec due; /* of the next turn */
+	bool is_done; /* call group_leave */
+};
+
+/* Changes the member's preference, which the caller must set back to PREFER_NORMAL if it cancels the handover. */
+void group_handover_turn(struct group_handover *handover, msec now, struct group *group);
+
 #endif

@@ -62,6 +62,11 @@ uint64_t group_role_generation(const struct group *group)
 	return group->options.terms.generation;
 }
 
+void group_role_set_expect(struct group *group, uint8_t expect)
+{
+	group->options.expect = expect;
+}
+
 static bool all_voters_rank_alike(const struct group *group)
 {
 	const struct voters *voters = &group_latest_configuration(group)->incoming;
@@ -154,6 +159,12 @@ void group_role_set_reluctance(struct group *group, unsigned factor)
 {
 	group->reluctance = factor;
 	raft_election_set_reluctance(group->raft, factor);
+}
+
+void group_role_set_zones(struct group *group, struct raft_zones zones)
+{
+	group->zones = zones;
+	raft_zones_set(group->raft, zones);
 }
 
 void group_role_limit_reluctant(struct group *group)

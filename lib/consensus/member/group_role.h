@@ -5,6 +5,7 @@
 #define GROUPS_GROUP_ROLE_H
 
 #include "consensus/member/group.h"
+#include "consensus/raft/raft_zones.h"
 
 struct group_role {
 	struct id lineage;           /* zero: none yet */
@@ -41,6 +42,8 @@ void group_role_finalize(struct group *group, msec now);
 /* The configuration at the end of the log, and this member. Borrowed; NULL: it has no entries. */
 const struct configuration *group_role_voters(const struct group *group, struct member *self);
 uint64_t group_role_generation(const struct group *group); /* of its terms */
+
+void group_role_set_expect(struct group *group, uint8_t expect); /* of a group that has a history, for its health */
 
 bool group_role_is_connected(const struct group *group, const struct id *peer);
 
@@ -81,6 +84,7 @@ const char *readiness_text(enum readiness readiness); /* follows the name of the
 
 /* Sets the factor by which this member multiplies its election timeout while it is reluctant: see raft/raft_tuning.h. */
 void group_role_set_reluctance(struct group *group, unsigned factor);
+void group_role_set_zones(struct group *group, struct raft_zones zones);
 void group_role_limit_reluctant(struct group *group); /* to RELUCTANT_VOTERS_ONE of raft/raft_tuning.h */
 
 /*

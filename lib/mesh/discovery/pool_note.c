@@ -10,7 +10,7 @@
 
 #define MIB_SHIFT 20
 #define RUN_SIZE 8 /* bytes */
-#define DESTROYED_SIZE_MAX (ENTRY_NAME_MAX - ENTRY_NAME_MAX % POOL_NOTE_ID_DIGITS)
+#define DESTROYED_SIZE_MAX (POOL_NOTE_IDS_MAX * POOL_NOTE_ID_DIGITS)
 
 struct id pool_note_id(const struct id *peer, const char *subject)
 {
@@ -33,7 +33,7 @@ bool pool_note_read(const struct card *card, struct pool_note *out)
 
 	if (run.size != 2 * sizeof number || !bytes_get_hex(run, number) ||
 		!text_number(text_take(&rest, " "), UINT64_MAX >> MIB_SHIFT, &mebibytes) ||
-		!text_number(text_take(&rest, " "), STANDING_UPGRADING, &standing) || rest.size >= sizeof out->zone)
+		!text_number(text_take(&rest, " "), STANDING_TIGHT, &standing) || rest.size >= sizeof out->zone)
 		return false;
 	*out = (struct pool_note){bytes_get_be64(number), mebibytes << MIB_SHIFT, (enum pool_standing)standing, ""};
 	(void)bytes_move_to(&rest, (uint8_t *)out->zone);

@@ -2,7 +2,7 @@
  * pool_note.h - the notes in the card of a daemon with a pool. Each has the id H(peer id || subject), so excerpts can carry it.
  *
  *      "pool"          "RUN FREE STATE ZONE": a hexadecimal number, MiB of free disk, enum pool_standing, and any text or none
- *      "destroyed"     the first POOL_NOTE_ID_DIGITS of the group ids that the daemon last saw destroyed, the latest first
+ *      "destroyed"     the first POOL_NOTE_ID_DIGITS of the ids of destroyed stores and replaced daemons, the latest first
  */
 #ifndef DISCOVERY_POOL_NOTE_H
 #define DISCOVERY_POOL_NOTE_H
@@ -13,12 +13,14 @@
 #define POOL_DESTROYED_SUBJECT "destroyed"
 #define POOL_NOTE_SIZE (ENTRY_NAME_MAX + 1)
 #define POOL_NOTE_ID_DIGITS 10
+#define POOL_NOTE_IDS_MAX (ENTRY_NAME_MAX / POOL_NOTE_ID_DIGITS)
 
 enum pool_standing {
 	STANDING_OPEN, /* it takes new replicas */
 	STANDING_FULL,
 	STANDING_DRAINED,
-	STANDING_UPGRADING /* it joins the registry after end-upgrade */
+	STANDING_UPGRADING, /* it joins the registry after end-upgrade */
+	STANDING_TIGHT /* it takes new stores, but no copies of existing ones */
 };
 
 struct pool_note {

@@ -8,6 +8,7 @@
 
 /* All times are in msec. */
 #define POLL_EVERY 50 /* for a replica to close or to become final */
+#define MOVE_POLL_EVERY 250
 #define RETRY_AFTER 1000
 #define FAILURES_REPORTED 3 /* a replica that has just been closed may still have its directory locked */
 #define RECORDS_PER_MSEC 50 /* limits the share of time that turns take */
@@ -19,6 +20,7 @@ struct agent_pass {
 	msec now;
 	struct registry_changes changes;
 	struct id_table names; /* of the records so far, if we lead */
+	struct move_planner moves; /* likewise */
 	bool needs_read;
 };
 
@@ -39,6 +41,8 @@ void pool_agent_fini(struct pool_agent *agent)
 	number_table_free_all(&agent->copies);
 	tombstones_fini(&agent->memory.tombstones);
 	tombstones_fini(&agent->doomed);
+	number_table_fini(&agent->moved);
+	pool_absences_fini(&agent->absences);
 }
 
 static struct pool_copy *add_copy(struct pool_agent *agent, const struct pool_placement *placement, enum copy_phase phase)
@@ -96,6 +100,8 @@ void pool_agent_on_disk(struct pool_agent *agent, msec now, uint64_t generation,
 	task->retry_at = is_done ? 0 : now + RETRY_AFTER;
 	if (copy && is_done && copy->phase == COPY_CREATING)
 		copy->phase = COPY_STORED;
+	else if (copy && is_done && copy->phase == COPY_ERASING && copy->erasure == ERASE_MOVED)
+		memory_free(number_table_remove(&agent->copies, generation));
 	else if (copy && is_done && copy->phase == COPY_ERASING)
 		copy->phase = COPY_ERASED;
 	pool_agent_wake(agent, now);
@@ -111,6 +117,14 @@ void pool_agent_on_reopened(struct pool_agent *agent, msec now, uint64_t generat
 }
 
 /* ---- one copy ---- */
+
+/* The target of a move does not count, because the store had its replicas without it. */
+static bool is_needed_here(const struct pool_agent *agent, const struct pool_record *record)
+{
+	size_t own = pool_record_find(record, &agent->self.peer);
+
+	return record->phase != POOL_FOUNDING && (own == record->hosts || record->host[own].state != POOL_HOST_JOINING);
+}
 
 static bool must_wait_to_open(struct agent_pass *pass, const struct pool_copy *copy)
 {
@@ -152,24 +166,26 @@ static void advance_copy(struct agent_pass *pass, struct pool_copy *copy)
 	if (copy->phase == COPY_STORED && !must_wait_to_open(pass, copy)) {
 		copy->phase = COPY_OPEN;
 		copy->replica = agent->ops->open(agent->driver, &copy->placement);
+		wake_at(agent, pass->now + MOVE_POLL_EVERY);
 	}
 	if (copy->phase == COPY_CLOSING)
 		close_copy(pass, copy);
 	if (copy->phase != COPY_CLOSING && start_task(pass, &copy->disk, &record->spec)) {
 		if (copy->phase == COPY_ERASING)
-			agent->ops->erase(agent->driver, record);
+			agent->ops->erase(agent->driver, record, copy->erasure);
 		else
 			agent->ops->store(agent->driver, &copy->placement);
 	}
-	agent->unsettled += copy->phase < COPY_OPEN && record->phase != POOL_FOUNDING;
+	agent->unsettled += copy->phase < COPY_OPEN && is_needed_here(agent, record);
 }
 
 static bool same_hosts(const struct pool_record *a, const struct pool_record *b)
 {
 	for (size_t i = 0; i < a->hosts && i < b->hosts; i++)
-		if (!id_equal(&a->host[i].peer, &b->host[i].peer))
+		if (!id_equal(&a->host[i].peer, &b->host[i].peer) || a->host[i].state != b->host[i].state ||
+			strcmp(a->host[i].name, b->host[i].name) != 0)
 			return false;
-	return a->hosts == b->hosts;
+	return a->hosts == b->hosts && a->spec.replicas == b->spec.replicas;
 }
 
 /* A store that has had a history is live, whatever the registry says. */
@@ -184,6 +200,7 @@ static void refresh_placement(struct pool_agent *agent, struct pool_copy *copy, 
 	if (!has_new_hosts && !(is_founded && placement->record.phase == POOL_FOUNDING))
 		return;
 	if (has_new_hosts) {
+		placement->record.spec.replicas = record->spec.replicas;
 		placement->record.hosts = record->hosts;
 		memcpy(placement->record.host, record->host, sizeof record->host);
 	}
@@ -215,26 +232,38 @@ static void add_twin(struct pool_agent *agent, const struct id *peer)
 	agent->memory_disk.is_due = true;
 }
 
+/* A daemon takes at most one place in a live store, but confirms a destruction for all earlier keys of its host. */
+static bool may_succeed(const struct pool_agent *agent, const struct pool_record *record, const struct pool_host *host)
+{
+	if (strcmp(host->name, agent->self.name) != 0 || id_equal(&host->peer, &agent->self.peer))
+		return false;
+	if (record->phase == POOL_DESTROYING)
+		return host->state != POOL_HOST_REMOVED && host->state != POOL_HOST_DELETED;
+	return host->state != POOL_HOST_LEAVING && pool_record_find(record, &agent->self.peer) == record->hosts;
+}
+
 /* A key that has ever answered beside ours belongs to another daemon of this host, which may only be restarting. */
 static size_t find_predecessor(struct agent_pass *pass, const struct pool_record *record)
 {
 	struct pool_agent *agent = pass->agent;
 	size_t at = 0;
 
-	while (at < record->hosts && strcmp(record->host[at].name, agent->self.name) != 0)
+	while (at < record->hosts && !may_succeed(agent, record, &record->host[at]))
 		at++;
-	if (at == record->hosts || pool_record_find(record, &agent->self.peer) < record->hosts)
+	if (at == record->hosts)
 		return POOL_HOSTS_MAX;
 	const struct pool_host *host = &record->host[at];
 	enum pool_presence presence = agent->ops->presence(agent->driver, &host->peer);
 
 	if (presence == PEER_CONNECTED && !is_twin(agent, &host->peer))
 		add_twin(agent, &host->peer);
-	if (presence == PEER_CONNECTED || (is_twin(agent, &host->peer) && host->state == POOL_HOST_LISTED))
+	if (presence == PEER_CONNECTED || (is_twin(agent, &host->peer) && host->state != POOL_HOST_REMOVED))
 		return POOL_HOSTS_MAX;
 	agent->unsettled += record->phase == POOL_LIVE || record->phase == POOL_CHECKING;
-	if (presence == PEER_ABSENT && pass->now >= msec_after(agent->first_read_at, POOL_SUCCESSOR_WAIT))
+	if (presence == PEER_ABSENT && pass->now >= msec_after(agent->first_read_at, POOL_SUCCESSOR_WAIT)) {
+		agent->ops->announce_replaced(agent->driver, &host->peer);
 		return at;
+	}
 	wake_at(agent, pass->now + RETRY_AFTER / 4);
 	return POOL_HOSTS_MAX;
 }
@@ -248,14 +277,20 @@ static void delete_copy(struct pool_agent *agent, struct pool_copy *copy, const 
 	if (copy->phase >= COPY_CLOSING)
 		return;
 	copy->phase = COPY_CLOSING;
-	agent->ops->announce_destroyed(agent->driver, &copy->placement.record);
+	agent->ops->announce_destroyed(agent->driver, record->generation);
 }
 
 static void act(struct agent_pass *pass, enum pool_action action, struct pool_copy *copy, const struct pool_record *next)
 {
 	struct pool_agent *agent = pass->agent;
 
-	if (action == ACTION_FOUND || action == ACTION_JOIN) {
+	if (action == ACTION_DISMISS && copy) {
+		for (const struct pool_host *host = next->host; host < next->host + next->hosts; host++)
+			if (!pool_host_stays(host) &&
+				agent->ops->membership(agent->driver, copy->replica, &host->peer) == MEMBER_IS_SILENT_VOTER)
+				agent->ops->dismiss(agent->driver, copy->replica, &host->peer);
+		agent->read_at = pass->now + MOVE_POLL_EVERY;
+	} else if (action == ACTION_FOUND || action == ACTION_JOIN) {
 		struct pool_placement placement = {*next, action == ACTION_FOUND};
 
 		add_copy(agent, &placement, COPY_CREATING)->disk.is_due = true;
@@ -278,6 +313,36 @@ static void note_stray(struct agent_pass *pass, struct pool_copy *copy, bool is_
 		wake_at(pass->agent, copy->stray_since + POOL_STRAY_AFTER);
 }
 
+/* No event tells that a copy is complete, or that a member has gone. */
+static void watch_move(struct agent_pass *pass, const struct pool_copy *copy, struct step_input *input)
+{
+	struct pool_agent *agent = pass->agent;
+	const struct pool_record *record = input->record;
+
+	if (!record || (!pool_record_is_moving(record) && pool_record_find(record, &agent->self.peer) < record->hosts))
+		return;
+	for (size_t i = 0; i < record->hosts; i++)
+		input->member[i] = agent->ops->membership(agent->driver, copy->replica, &record->host[i].peer);
+	if (pool_record_count(record, POOL_HOST_LISTED) < record->hosts ||
+		pool_record_find(record, &agent->self.peer) == record->hosts)
+		wake_at(agent, pass->now + MOVE_POLL_EVERY);
+}
+
+static void move_copy(struct pool_agent *agent, struct pool_copy *copy, enum pool_action action,
+	const struct pool_record *record)
+{
+	uint8_t handover = action == ACTION_HAND_OVER ? record->spec.replicas : 0;
+
+	if (action == ACTION_DELETE_MOVED) {
+		copy->phase = COPY_CLOSING;
+		copy->erasure = ERASE_MOVED;
+		number_table_put(&agent->moved, record->generation, agent);
+	} else if (handover != copy->handover) {
+		copy->handover = handover;
+		agent->ops->hand_over(agent->driver, copy->replica, handover);
+	}
+}
+
 /* One of `record` and `copy` may be NULL. */
 static void step_store(struct agent_pass *pass, const struct pool_record *record, struct pool_copy *copy)
 {
@@ -287,6 +352,7 @@ static void step_store(struct agent_pass *pass, const struct pool_record *record
 		.record = record,
 		.has_tombstone = tombstones_have(&agent->memory.tombstones, any->generation) ||
 			tombstones_have(&agent->doomed, any->generation),
+		.copy = number_table_get(&agent->moved, any->generation) ? STEP_MOVED_COPY : STEP_NO_COPY,
 		.predecessor = record ? find_predecessor(pass, record) : POOL_HOSTS_MAX,
 		.time = tombstones_next_time(&agent->memory.tombstones, pass->view->wall)};
 	struct pool_record next;
@@ -295,8 +361,10 @@ static void step_store(struct agent_pass *pass, const struct pool_record *record
 		input.copy = copy->phase == COPY_ERASED ? STEP_DELETED_COPY : STEP_HAS_COPY;
 		input.stored = &copy->placement.record;
 		input.voters = copy->voters;
-		if (copy->phase == COPY_OPEN)
-			input.status = agent->ops->inspect(agent->driver, copy->replica);
+	}
+	if (copy && copy->phase == COPY_OPEN) {
+		input.status = agent->ops->inspect(agent->driver, copy->replica);
+		watch_move(pass, copy, &input);
 	}
 	enum pool_action action = pool_step(&input, &next);
 
@@ -304,13 +372,17 @@ static void step_store(struct agent_pass *pass, const struct pool_record *record
 		delete_copy(agent, copy, any);
 	else if (copy && copy->phase <= COPY_OPEN)
 		refresh_placement(agent, copy, &input);
+	if (copy && copy->phase == COPY_OPEN)
+		move_copy(agent, copy, action, any);
 	if (copy)
-		note_stray(pass, copy, action == ACTION_REPORT && agent->first_read_at != MSEC_NEVER && pass->view->registry);
+		note_stray(pass, copy,
+			action == ACTION_REPORT && copy->phase <= COPY_OPEN && agent->first_read_at != MSEC_NEVER &&
+				pass->view->registry);
 	if (action > ACTION_DELETE && agent->access == REGISTRY_FRESH)
 		act(pass, action, copy, &next);
 	else if (action > ACTION_DELETE)
 		pass->needs_read = true;
-	agent->unsettled += action == ACTION_JOIN && next.phase != POOL_FOUNDING;
+	agent->unsettled += action == ACTION_JOIN && is_needed_here(agent, &next);
 }
 
 /* ---- the registry ---- */
@@ -330,14 +402,32 @@ static void review_record(struct agent_pass *pass, const struct pool_record *rec
 			&record->spec);
 }
 
+static void plan_move(struct agent_pass *pass, struct pool_record record)
+{
+	enum move_verdict verdict = move_plan_repair(&pass->moves, &record);
+
+	if (verdict == MOVE_PLANNED && pass->agent->access == REGISTRY_FRESH)
+		registry_put(&pass->changes, pass->view->registry, &record, IF_UNCHANGED);
+	else if (verdict == MOVE_PLANNED)
+		pass->needs_read = true;
+	else if (verdict == MOVE_LACKS_HOST || verdict == MOVE_IS_PAUSED)
+		note_fault(pass->agent, verdict == MOVE_IS_PAUSED ? POOL_FAULT_PAUSED : POOL_FAULT_NO_HOST, &record.spec);
+}
+
 /* The daemon and the registry each get the tombstones of the other. pool_step handles those that still have a record. */
 static void exchange_tombstones(struct agent_pass *pass)
 {
 	const struct registry *registry = pass->view->registry;
 	struct tombstones *own = &pass->agent->memory.tombstones;
 
-	for (size_t n = 0; n < tombstones_count(&registry->tombstones); n++)
-		pass->agent->memory_disk.is_due |= tombstones_add(own, tombstones_at(&registry->tombstones, n));
+	for (size_t n = 0; n < tombstones_count(&registry->tombstones); n++) {
+		struct tombstone tombstone = tombstones_at(&registry->tombstones, n);
+
+		if (!tombstones_add(own, tombstone))
+			continue;
+		pass->agent->memory_disk.is_due = true;
+		pass->agent->ops->announce_destroyed(pass->agent->driver, tombstone.generation);
+	}
 	for (size_t n = tombstones_count(own); n-- > 0;) {
 		struct tombstone tombstone = tombstones_at(own, n);
 
@@ -357,6 +447,12 @@ static void step_records(struct agent_pass *pass)
 	struct pool_record record;
 
 	exchange_tombstones(pass);
+	if (pass->view->leads) {
+		move_planner_init(&pass->moves, registry);
+		wake_at(agent, move_planner_time(&pass->moves, &agent->absences, pass->now, pass->view->repair_after));
+		for (size_t i = 0; i < pass->moves.replaced.count; i++)
+			agent->ops->announce_replaced(agent->driver, &pass->moves.replaced.id[i]);
+	}
 	agent->records = registry_count(registry) + tombstones_count(&registry->tombstones) / 10;
 	for (size_t n = 0; n < registry_count(registry); n++) {
 		if (!registry_at(registry, n, &record)) {
@@ -366,9 +462,11 @@ static void step_records(struct agent_pass *pass)
 		}
 		if (record.phase == POOL_DESTROYING &&
 			tombstones_add(&agent->doomed, (struct tombstone){record.generation, record.changed_at}))
-			agent->ops->announce_destroyed(agent->driver, &record);
-		if (pass->view->leads)
+			agent->ops->announce_destroyed(agent->driver, record.generation);
+		if (pass->view->leads) {
 			review_record(pass, &record);
+			plan_move(pass, record);
+		}
 		step_store(pass, &record, number_table_get(&agent->copies, record.generation));
 	}
 }
@@ -428,6 +526,8 @@ void pool_agent_turn(struct pool_agent *agent, msec now, const struct agent_view
 	agent->turned_at = now;
 	agent->unsettled = 0;
 	memset(agent->fault, 0, sizeof agent->fault);
+	if (!view->leads)
+		pool_absences_fini(&agent->absences);
 	if (view->registry)
 		step_records(&pass);
 	step_copies(&pass);
@@ -440,6 +540,7 @@ void pool_agent_turn(struct pool_agent *agent, msec now, const struct agent_view
 		agent->ops->remember(agent->driver, &agent->memory);
 	use_registry(&pass);
 	id_table_fini(&pass.names);
+	move_planner_fini(&pass.moves);
 }
 
 msec pool_agent_deadline(const struct pool_agent *agent)

@@ -1,7 +1,7 @@
 /*
  * pool_agent.h - the pool's work in one daemon: it runs pool_step for every record and copy, and carries out the actions.
  *
- *      CREATING -- placement stored --> STORED --> OPEN -- tombstone --> CLOSING --> ERASING --> ERASED
+ *      CREATING -- placement stored --> STORED --> OPEN -- tombstone or handover --> CLOSING --> ERASING --> ERASED
  *
  * A copy that was on disk at the start begins as STORED, so it needs no registry. The agent has no I/O; its driver has.
  */
@@ -10,8 +10,8 @@
 
 #include "core/base/table.h"
 #include "stores/pool/pool_files.h"
+#include "stores/pool/pool_moves.h"
 #include "stores/pool/pool_step.h"
-#include "stores/pool/registry.h"
 
 /* All times are in msec. */
 #define POOL_SOLE_WAIT 5000 /* for the registry, before the only replica of a store opens */
@@ -20,6 +20,8 @@
 #define POOL_STRAY_AFTER 15000 /* until an unexplained copy is a fault; longer than an election */
 
 enum copy_phase { COPY_CREATING, COPY_STORED, COPY_OPEN, COPY_CLOSING, COPY_ERASING, COPY_ERASED };
+
+enum pool_erasure { ERASE_DESTROYED, ERASE_MOVED /* keeps archives and quarantined copies */ };
 
 /* The write or deletion of one file or directory. */
 struct pool_disk_task {
@@ -34,6 +36,8 @@ struct pool_copy {
 	enum copy_phase phase;
 	struct pool_disk_task disk;
 	struct pool_voters voters; /* from COPY_CLOSING on */
+	enum pool_erasure erasure; /* likewise */
+	uint8_t handover; /* as last passed to hand_over */
 	msec stray_since; /* MSEC_NEVER: the registry explains the copy */
 	void *replica; /* of the driver; NULL: it is not open */
 };
@@ -45,18 +49,24 @@ struct pool_driver_ops {
 	void *(*open)(void *self, const struct pool_placement *placement); /* returns the replica */
 	void (*update)(void *self, void *replica, const struct pool_placement *placement);
 	struct replica_status (*inspect)(void *self, void *replica);
+	enum pool_membership (*membership)(void *self, void *replica, const struct id *peer);
 	void (*finalize)(void *self, void *replica);
+	/* Makes it leave its group as soon as this many other voters have the data. 0 cancels that, and reopens it. */
+	void (*hand_over)(void *self, void *replica, uint8_t voters);
+	void (*dismiss)(void *self, void *replica, const struct id *peer); /* for its leader: declares a voter dead */
 	bool (*close)(void *self, void *replica, struct pool_voters *voters); /* at once; false: try again later */
 
 	/* pool_agent_on_disk. The first one creates the directory. */
 	void (*store)(void *self, const struct pool_placement *placement);
-	void (*erase)(void *self, const struct pool_record *record);
+	void (*erase)(void *self, const struct pool_record *record, enum pool_erasure erasure);
 	void (*remember)(void *self, const struct pool_memory *memory);
 
 	void (*read)(void *self); /* pool_agent_on_read; a linearizable read of the registry */
 	void (*propose)(void *self, struct bytes command); /* pool_agent_on_result */
 	enum pool_presence (*presence)(void *self, const struct id *peer);
-	void (*announce_destroyed)(void *self, const struct pool_record *record); /* may be repeated */
+	/* These two may be repeated. */
+	void (*announce_destroyed)(void *self, uint64_t generation);
+	void (*announce_replaced)(void *self, const struct id *peer); /* by us, or by a repair */
 };
 
 enum pool_fault {
@@ -67,6 +77,8 @@ enum pool_fault {
 	POOL_FAULT_DESTROYING,
 	POOL_FAULT_DUPLICATE,
 	POOL_FAULT_BAD_RECORD,
+	POOL_FAULT_NO_HOST,
+	POOL_FAULT_PAUSED,
 	POOL_FAULTS
 };
 
@@ -85,6 +97,8 @@ struct pool_agent {
 	struct pool_disk_task memory_disk;
 	/* The records that were seen as DESTROYING in this run. They are never registered as tombstones. */
 	struct tombstones doomed;
+	struct number_table moved; /* the generations whose copies were handed over in this run; the values are the agent */
+	struct pool_absences absences; /* while it leads the registry */
 	enum { REGISTRY_IDLE, REGISTRY_READING, REGISTRY_FRESH, REGISTRY_WRITING } access;
 	msec started_at, read_at; /* read_at: the earliest time for the next read */
 	msec first_read_at; /* MSEC_NEVER: none has succeeded */
@@ -100,7 +114,7 @@ void pool_agent_attach(struct pool_agent *agent, const struct pool_driver_ops *o
 void pool_agent_fini(struct pool_agent *agent); /* closes no replica */
 void pool_agent_add_copy(struct pool_agent *agent, const struct pool_placement *placement); /* before the first turn */
 
-/* The registry, or the history, leader or voters of a replica, may have changed. */
+/* The registry, a daemon of the pool, or the history, leader or voters of a replica, may have changed. */
 void pool_agent_wake(struct pool_agent *agent, msec now);
 void pool_agent_on_disk(struct pool_agent *agent, msec now, uint64_t generation, bool is_done); /* 0: the memory */
 void pool_agent_on_reopened(struct pool_agent *agent, msec now, uint64_t generation); /* its directory may be a new one */
@@ -110,6 +124,7 @@ void pool_agent_on_result(struct pool_agent *agent, msec now, bool is_done);
 struct agent_view {
 	const struct registry *registry; /* NULL: our replica of it is not open */
 	bool leads; /* the registry */
+	msec repair_after; /* a span */
 	msec wall;
 };
 

@@ -22,6 +22,11 @@ static bool repeats_name(const struct pool_candidate *candidate, size_t at, bool
 	return false;
 }
 
+bool pool_plan_is_twin(const struct pool_candidate *candidate, size_t at)
+{
+	return repeats_name(candidate, at, true);
+}
+
 uint8_t pool_plan_default_replicas(const struct pool_candidate *candidate, size_t count, size_t expect)
 {
 	size_t hosts = 0;
@@ -41,7 +46,8 @@ static void count_replicas(const struct registry *registry, const struct pool_ca
 			continue;
 		for (size_t h = 0; h < record.hosts; h++)
 			for (size_t i = 0; i < count; i++)
-				rank[i].on_host += strcmp(record.host[h].name, candidate[i].name) == 0;
+				rank[i].on_host += pool_host_stays(&record.host[h]) &&
+					strcmp(record.host[h].name, candidate[i].name) == 0;
 	}
 }
 
@@ -78,7 +84,7 @@ bool pool_plan(const struct registry *registry, const struct pool_candidate *can
 {
 	*census = (struct pool_census){.replicas = record->spec.replicas};
 	for (size_t i = 0; i < count; i++) {
-		bool is_twin = candidate[i].obstacle == OBSTACLE_NONE && repeats_name(candidate, i, true);
+		bool is_twin = candidate[i].obstacle == OBSTACLE_NONE && pool_plan_is_twin(candidate, i);
 
 		census->daemons[is_twin ? OBSTACLE_NAME : candidate[i].obstacle]++;
 	}

@@ -31,6 +31,8 @@ struct pool_census {
 	uint8_t replicas; /* that the store needs */
 };
 
+bool pool_plan_is_twin(const struct pool_candidate *candidate, size_t at); /* an earlier one that fits has its name */
+
 /*
  * Returns 3 if the pool has or expects three hosts, and otherwise 1. Hosts that are down count.
  * expect: the --expect of the daemon; 0: none.

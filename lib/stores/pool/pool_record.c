@@ -50,7 +50,7 @@ void pool_spec_get(struct cbor *in, struct pool_spec *out)
 	out->keep_bytes = cbor_uint(in);
 	out->keep_age = (msec)cbor_uint_up_to(in, MSEC_NEVER);
 	out->attempts = cbor_uint(in);
-	out->replicas = (uint8_t)cbor_uint_up_to(in, POOL_HOSTS_MAX);
+	out->replicas = (uint8_t)cbor_uint_up_to(in, POOL_REPLICAS_MAX);
 	get_text(in, out->tag, sizeof out->tag);
 }
 
@@ -132,7 +132,7 @@ enum error pool_record_decode(struct bytes encoded, struct pool_record *out)
 		host->peer = cbor_id(&in);
 		get_text(&in, host->name, sizeof host->name);
 		host->run = cbor_uint(&in);
-		host->state = (enum pool_host_state)cbor_uint_up_to(&in, POOL_HOST_DELETED);
+		host->state = (enum pool_host_state)cbor_uint_up_to(&in, POOL_HOST_LEAVING);
 		host->voters.digest = cbor_uint(&in);
 		host->voters.count = (uint8_t)cbor_uint_up_to(&in, VOTERS_MAX);
 	}
@@ -148,6 +148,30 @@ size_t pool_record_find(const struct pool_record *record, const struct id *peer)
 	while (at < record->hosts && !id_equal(&record->host[at].peer, peer))
 		at++;
 	return at;
+}
+
+bool pool_host_stays(const struct pool_host *host)
+{
+	return host->state == POOL_HOST_LISTED || host->state == POOL_HOST_JOINING;
+}
+
+size_t pool_record_count(const struct pool_record *record, enum pool_host_state state)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < record->hosts; i++)
+		count += record->host[i].state == state;
+	return count;
+}
+
+size_t pool_record_count_staying(const struct pool_record *record)
+{
+	return pool_record_count(record, POOL_HOST_LISTED) + pool_record_count(record, POOL_HOST_JOINING);
+}
+
+bool pool_record_is_moving(const struct pool_record *record)
+{
+	return record->hosts != record->spec.replicas || pool_record_count(record, POOL_HOST_LISTED) != record->hosts;
 }
 
 static size_t count_agreeing(const struct pool_record *record, struct pool_voters voters)
@@ -167,7 +191,7 @@ bool pool_record_is_destroyed(const struct pool_record *record)
 	for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++) {
 		if (host->voters.count > 0 && count_agreeing(record, host->voters) > host->voters.count / 2U)
 			return true;
-		listed += host->state == POOL_HOST_LISTED;
+		listed += host->state != POOL_HOST_REMOVED && host->state != POOL_HOST_DELETED;
 	}
 	return listed == 0;
 }

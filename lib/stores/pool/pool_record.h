@@ -17,7 +17,8 @@
 #include "core/base/time.h"
 #include "core/wire/limits.h"
 
-#define POOL_HOSTS_MAX 5
+#define POOL_REPLICAS_MAX 5
+#define POOL_HOSTS_MAX 8 /* includes those that are leaving */
 #define POOL_NAME_MAX 128 /* bytes in the name of a store, and in a tag */
 
 struct cbor;
@@ -43,7 +44,9 @@ enum pool_phase { POOL_FOUNDING, POOL_LIVE, POOL_CHECKING, POOL_DESTROYING };
 enum pool_host_state {
 	POOL_HOST_LISTED,
 	POOL_HOST_REMOVED, /* by `node remove`, or because its key has a successor */
-	POOL_HOST_DELETED /* it has deleted its copy */
+	POOL_HOST_DELETED, /* it has deleted its copy of a destroyed store */
+	POOL_HOST_JOINING, /* the target of a move, until its copy is complete */
+	POOL_HOST_LEAVING /* the source of a move, until it has no vote */
 };
 
 /* The voters in the last configuration of one replica's log. All zero: that replica is no voter, or they are changing. */
@@ -79,6 +82,10 @@ const char *pool_spec_difference(const struct pool_spec *wanted, const struct po
 void pool_record_encode(const struct pool_record *record, struct buffer *out); /* appends */
 MUST_CHECK enum error pool_record_decode(struct bytes encoded, struct pool_record *out); /* ERROR_MALFORMED */
 size_t pool_record_find(const struct pool_record *record, const struct id *peer); /* record->hosts: it is not listed */
+bool pool_host_stays(const struct pool_host *host); /* it is LISTED or JOINING */
+size_t pool_record_count(const struct pool_record *record, enum pool_host_state state);
+size_t pool_record_count_staying(const struct pool_record *record);
+bool pool_record_is_moving(const struct pool_record *record); /* it does not have exactly its replicas, all LISTED */
 /* For POOL_DESTROYING: whether the remaining copies can never commit another write, so that the name may be used again. */
 bool pool_record_is_destroyed(const struct pool_record *record);
 

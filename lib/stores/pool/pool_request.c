@@ -2,6 +2,7 @@
 #include "stores/pool/pool_request.h"
 
 #include "core/wire/cbor.h"
+#include "stores/pool/pool_moves.h"
 
 /* ---- encoding ---- */
 
@@ -19,11 +20,12 @@ enum error pool_request_decode(struct bytes encoded, struct pool_request *out)
 	struct cbor in;
 
 	cbor_init_array(&in, encoded, 4);
-	out->verb = (enum pool_verb)cbor_uint_up_to(&in, POOL_LIST);
+	out->verb = (enum pool_verb)cbor_uint_up_to(&in, POOL_REBALANCE);
 	pool_spec_get(&in, &out->spec);
 	out->generation = cbor_uint(&in);
 	out->peer = cbor_id(&in);
-	if (cbor_end(&in) != OK || out->verb < POOL_CREATE || (out->verb == POOL_CREATE && !pool_spec_is_valid(&out->spec)))
+	if (cbor_end(&in) != OK || out->verb < POOL_CREATE || (out->verb == POOL_CREATE && !pool_spec_is_valid(&out->spec)) ||
+		(out->verb == POOL_SCALE && out->spec.replicas % 2 == 0))
 		return ERROR_MALFORMED;
 	return OK;
 }
@@ -50,7 +52,7 @@ static size_t records_needed(enum pool_verdict verdict)
 	if (verdict == POOL_IS_AMBIGUOUS)
 		return 2;
 	return verdict == POOL_FOUND || verdict == POOL_DIFFERS ||
-		(verdict >= POOL_AWAITS_FOUNDERS && verdict <= POOL_AWAITS_DELETION);
+		(verdict >= POOL_AWAITS_FOUNDERS && verdict <= POOL_AWAITS_MOVES);
 }
 
 enum error pool_answer_decode(struct bytes encoded, struct pool_answer *out)
@@ -59,7 +61,7 @@ enum error pool_answer_decode(struct bytes encoded, struct pool_answer *out)
 
 	cbor_init_array(&in, encoded, 4);
 	out->verdict = (enum pool_verdict)cbor_uint_up_to(&in, POOL_IS_UNFOUNDED);
-	out->census.replicas = (uint8_t)cbor_uint_up_to(&in, POOL_HOSTS_MAX);
+	out->census.replicas = (uint8_t)cbor_uint_up_to(&in, POOL_REPLICAS_MAX);
 	cbor_array_of(&in, POOL_OBSTACLES);
 	for (size_t i = 0; i < POOL_OBSTACLES; i++)
 		out->census.daemons[i] = cbor_uint(&in);
@@ -122,7 +124,26 @@ static enum pool_verdict decide_create(const struct registry *registry, const st
 	return POOL_NEEDS_CHANGE;
 }
 
-static enum pool_verdict decide_destroy(const struct registry *registry, const struct pool_view *view,
+static enum pool_verdict decide_scale(const struct registry *registry, uint8_t replicas, struct pool_answer *answer,
+	struct registry_changes *changes)
+{
+	struct pool_record record = answer->record[0];
+
+	if (record.phase != POOL_LIVE)
+		return record.phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_AWAITS_FOUNDERS;
+	if (record.spec.replicas == replicas)
+		return pool_record_is_moving(&record) ? POOL_AWAITS_MOVES : POOL_DONE;
+	record.spec.replicas = replicas;
+	if (move_count_targets(registry, &record, &answer->census) + pool_record_count_staying(&record) < replicas) {
+		answer->census.daemons[OBSTACLE_NONE] += pool_record_count_staying(&record);
+		return POOL_LACKS_HOSTS;
+	}
+	registry_put(changes, registry, &record, IF_UNCHANGED);
+	return POOL_NEEDS_CHANGE;
+}
+
+/* POOL_SCALE, and both kinds of destruction. */
+static enum pool_verdict decide_change(const struct registry *registry, const struct pool_view *view,
 	const struct pool_request *request, struct pool_answer *answer, struct registry_changes *changes)
 {
 	struct pool_record record;
@@ -132,7 +153,7 @@ static enum pool_verdict decide_destroy(const struct registry *registry, const s
 		return answer->records > 0 ? POOL_FOUND : judge_absent(view, POOL_NOT_FOUND);
 	}
 	if (tombstones_have(&registry->tombstones, request->generation))
-		return POOL_DONE;
+		return request->verb == POOL_SCALE ? POOL_NOT_FOUND : POOL_DONE;
 	if (!registry_get(registry, request->generation, &record))
 		return POOL_AWAITS_RECORD;
 	if (!pool_spec_same_name(&record.spec, &request->spec)) /* the client's permission was checked for that name */
@@ -140,6 +161,8 @@ static enum pool_verdict decide_destroy(const struct registry *registry, const s
 	answer->record[answer->records++] = record;
 	if (record.phase == POOL_DESTROYING)
 		return POOL_AWAITS_DELETION;
+	if (request->verb == POOL_SCALE)
+		return decide_scale(registry, request->spec.replicas, answer, changes);
 	if (request->verb == POOL_DESTROY && record.phase != POOL_LIVE)
 		return record.phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_IS_UNFOUNDED;
 	record.phase = request->verb == POOL_DESTROY ? POOL_CHECKING : POOL_DESTROYING;
@@ -148,22 +171,66 @@ static enum pool_verdict decide_destroy(const struct registry *registry, const s
 	return POOL_NEEDS_CHANGE;
 }
 
-static enum pool_verdict decide_removal(const struct registry *registry, const struct id *peer,
+/* Whether a move of this store is under way or due, and can end. */
+static bool is_advancing(struct move_planner *planner, struct pool_record record)
+{
+	if (record.phase != POOL_LIVE || !pool_record_is_moving(&record) || !move_has_quorum(planner->registry, &record))
+		return false;
+	return move_plan_repair(planner, &record) != MOVE_LACKS_HOST;
+}
+
+/* It is done when each store that can replace the host has done so. */
+static enum pool_verdict decide_removal(struct move_planner *planner, const struct id *peer, struct pool_answer *answer,
 	struct registry_changes *changes)
 {
+	const struct registry *registry = planner->registry;
+	struct pool_record record;
+
+	for (size_t n = 0; n < registry_count(registry); n++) {
+		size_t at = registry_at(registry, n, &record) ? pool_record_find(&record, peer) : POOL_HOSTS_MAX;
+
+		if (at == POOL_HOSTS_MAX || at == record.hosts || record.host[at].state == POOL_HOST_DELETED)
+			continue;
+		if (record.host[at].state != POOL_HOST_REMOVED) {
+			record.host[at].state = POOL_HOST_REMOVED;
+			registry_put(changes, registry, &record, IF_UNCHANGED);
+		} else if (answer->records == 0 && is_advancing(planner, record)) {
+			answer->record[answer->records++] = record;
+		}
+	}
+	return changes->count > 0 ? POOL_NEEDS_CHANGE : answer->records > 0 ? POOL_AWAITS_MOVES : POOL_DONE;
+}
+
+static enum pool_verdict decide_balance(struct move_planner *planner, struct pool_answer *answer,
+	struct registry_changes *changes)
+{
+	const struct registry *registry = planner->registry;
 	struct pool_record record;
 
 	for (size_t n = 0; n < registry_count(registry); n++) {
 		if (!registry_at(registry, n, &record))
 			continue;
-		size_t at = pool_record_find(&record, peer);
+		enum move_verdict verdict = move_plan_balance(planner, &record);
 
-		if (at < record.hosts && record.host[at].state == POOL_HOST_LISTED) {
-			record.host[at].state = POOL_HOST_REMOVED;
+		if (verdict == MOVE_PLANNED)
 			registry_put(changes, registry, &record, IF_UNCHANGED);
-		}
+		else if (answer->records == 0 && (verdict == MOVE_WAITS || is_advancing(planner, record)))
+			answer->record[answer->records++] = record;
 	}
-	return changes->count > 0 ? POOL_NEEDS_CHANGE : POOL_DONE;
+	return changes->count > 0 ? POOL_NEEDS_CHANGE : answer->records > 0 ? POOL_AWAITS_MOVES : POOL_DONE;
+}
+
+static enum pool_verdict decide_moves(const struct registry *registry, const struct pool_request *request,
+	struct pool_answer *answer, struct registry_changes *changes)
+{
+	struct move_planner planner;
+
+	move_planner_init(&planner, registry);
+	enum pool_verdict verdict = request->verb == POOL_REBALANCE ? decide_balance(&planner, answer, changes)
+								    : decide_removal(&planner, &request->peer, answer, changes);
+
+	move_planner_fini(&planner);
+	return verdict;
 }
 
 void pool_request_decide(const struct registry *registry, const struct pool_request *request, struct pool_answer *answer,
@@ -178,15 +245,15 @@ void pool_request_decide(const struct registry *registry, const struct pool_requ
 		answer->verdict = answer->records == POOL_ANSWER_RECORDS ? POOL_FOUND : POOL_DONE;
 		return;
 	}
-	registry->planner->look(registry->planner->self, &request->spec, &view);
+	registry->planner->look(registry->planner->self, &request->spec, FOR_REQUEST, &view);
 	if (view.is_split)
 		answer->verdict = POOL_IS_SPLIT;
 	else if (request->verb == POOL_CREATE)
 		answer->verdict = decide_create(registry, &view, &request->spec, answer, changes);
-	else if (request->verb == POOL_REMOVE_HOST)
-		answer->verdict = decide_removal(registry, &request->peer, changes);
+	else if (request->verb == POOL_REMOVE_HOST || request->verb == POOL_REBALANCE)
+		answer->verdict = decide_moves(registry, request, answer, changes);
 	else
-		answer->verdict = decide_destroy(registry, &view, request, answer, changes);
+		answer->verdict = decide_change(registry, &view, request, answer, changes);
 }
 
 /* ---- the client ---- */

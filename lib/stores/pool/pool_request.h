@@ -19,7 +19,9 @@ enum pool_verb {
 	POOL_DESTROY, /* the kind and name of the spec; generation: 0 only finds the records of that name */
 	POOL_DESTROY_FORCED, /* likewise */
 	POOL_REMOVE_HOST, /* peer */
-	POOL_LIST /* generation: the lowest one to list */
+	POOL_LIST, /* generation: the lowest one to list */
+	POOL_SCALE, /* like POOL_DESTROY, with the replicas of the spec */
+	POOL_REBALANCE
 };
 
 struct pool_request {
@@ -36,6 +38,7 @@ enum pool_verdict {
 	POOL_AWAITS_FOUNDERS,
 	POOL_AWAITS_CHECK,
 	POOL_AWAITS_DELETION,
+	POOL_AWAITS_MOVES,
 	POOL_AWAITS_RECORD, /* the store runs, and its leader has yet to register it again */
 	/* The rest are refusals. */
 	POOL_IS_SPLIT, /* the registry has two histories */
@@ -69,8 +72,12 @@ struct pool_view {
 	msec wall;
 };
 
+/* A move needs more room than a new store, and no pool_name_use. */
+enum pool_purpose { FOR_REQUEST, FOR_MOVE };
+
 struct pool_planner {
-	void (*look)(void *self, const struct pool_spec *spec, struct pool_view *out);
+	/* A spec without a kind stands for any store. */
+	void (*look)(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out);
 	void *self;
 };
 

@@ -1,6 +1,8 @@
 /* pool_step.c - see pool_step.h. */
 #include "stores/pool/pool_step.h"
 
+#include <string.h>
+
 static enum pool_action set_phase(const struct step_input *input, enum pool_phase phase, struct pool_record *next)
 {
 	next->phase = phase;
@@ -20,12 +22,13 @@ static enum pool_action step_destroyed(const struct step_input *input, struct po
 	enum pool_action action = ACTION_KEEP;
 
 	if (own < next->hosts && next->host[own].state != POOL_HOST_DELETED) {
-		if (input->copy == STEP_NO_COPY) /* there may be a directory whose record is damaged */
+		if (input->copy != STEP_DELETED_COPY) /* there may be a directory whose record is damaged */
 			return ACTION_DELETE;
 		next->host[own].state = POOL_HOST_DELETED;
 		next->host[own].voters = input->voters;
 		action = ACTION_WRITE;
-	} else if (input->predecessor < next->hosts && next->host[input->predecessor].state == POOL_HOST_LISTED) {
+	} else if (input->predecessor < next->hosts && next->host[input->predecessor].state != POOL_HOST_DELETED &&
+		next->host[input->predecessor].state != POOL_HOST_REMOVED) {
 		next->host[input->predecessor].state = POOL_HOST_REMOVED;
 		action = ACTION_WRITE;
 	}
@@ -42,15 +45,60 @@ static enum pool_action step_unregistered(const struct step_input *input, struct
 	return set_phase(input, POOL_LIVE, next);
 }
 
+/* The group's own check does not know which members stay, so two that leave at once would rely on each other. */
+static bool has_successors(const struct step_input *input)
+{
+	size_t sound = 0;
+
+	for (size_t i = 0; i < input->record->hosts; i++)
+		sound += input->record->host[i].state == POOL_HOST_LISTED && input->member[i] == MEMBER_IS_SOUND;
+	return sound >= input->record->spec.replicas;
+}
+
+/* waiting: the action while the other hosts are not ready. */
+static enum pool_action step_departing(const struct step_input *input, enum pool_action waiting)
+{
+	if (input->copy != STEP_HAS_COPY)
+		return ACTION_KEEP;
+	if (input->status.departure != DEPARTURE_NONE)
+		return input->status.departure == DEPARTURE_DONE ? ACTION_DELETE_MOVED : ACTION_HAND_OVER;
+	return input->status.has_history && has_successors(input) ? ACTION_HAND_OVER : waiting;
+}
+
+/* For the store's leader: removes a departed host from the record. */
+static enum pool_action step_leader(const struct step_input *input, struct pool_record *next)
+{
+	for (size_t i = 0; i < next->hosts; i++) {
+		struct pool_host *host = &next->host[i];
+
+		if (pool_host_stays(host))
+			continue;
+		if (input->member[i] == MEMBER_IS_SILENT_VOTER && has_successors(input))
+			return ACTION_DISMISS;
+		if (input->member[i] == MEMBER_IS_GONE) {
+			memmove(host, host + 1, (--next->hosts - i) * sizeof *host);
+			return ACTION_WRITE;
+		}
+	}
+	return ACTION_KEEP;
+}
+
 static enum pool_action step_unlisted(const struct step_input *input, struct pool_record *next)
 {
+	if (input->predecessor >= next->hosts && input->status.is_complete && next->hosts < POOL_HOSTS_MAX &&
+		pool_record_count_staying(next) < next->spec.replicas) { /* the store needs this copy */
+		next->host[next->hosts] = (struct pool_host){.peer = input->self->peer};
+		memcpy(next->host[next->hosts++].name, input->self->name, sizeof input->self->name);
+		return ACTION_WRITE;
+	}
 	if (input->predecessor >= next->hosts)
-		return input->copy == STEP_HAS_COPY ? ACTION_REPORT : ACTION_KEEP;
+		return step_departing(input, ACTION_REPORT);
 	struct pool_host *host = &next->host[input->predecessor];
 
 	host->peer = input->self->peer;
 	host->run = 0;
-	host->state = POOL_HOST_LISTED;
+	if (host->state == POOL_HOST_REMOVED)
+		host->state = POOL_HOST_LISTED;
 	return ACTION_WRITE;
 }
 
@@ -68,15 +116,28 @@ enum pool_action pool_step(const struct step_input *input, struct pool_record *n
 		return ACTION_FINALIZE;
 	if (input->status.leads && next->phase != POOL_LIVE)
 		return set_phase(input, POOL_LIVE, next);
+	enum pool_action action = input->status.leads ? step_leader(input, next) : ACTION_KEEP;
 	size_t own = pool_record_find(next, &input->self->peer);
 
+	if (action != ACTION_KEEP)
+		return action;
 	if (own == next->hosts)
 		return step_unlisted(input, next);
-	if (next->host[own].state != POOL_HOST_LISTED) { /* this host was removed, and has returned */
+	if (strcmp(next->host[own].name, input->self->name) != 0) {
+		memcpy(next->host[own].name, input->self->name, sizeof input->self->name);
+		return ACTION_WRITE;
+	}
+	if (next->host[own].state == POOL_HOST_LEAVING)
+		return step_departing(input, ACTION_KEEP);
+	if (next->host[own].state == POOL_HOST_JOINING ? input->status.is_complete
+						       : next->host[own].state != POOL_HOST_LISTED) { /* it has returned */
 		next->host[own].state = POOL_HOST_LISTED;
 		return ACTION_WRITE;
 	}
-	if (input->copy != STEP_NO_COPY)
+	if (input->copy == STEP_HAS_COPY || input->copy == STEP_DELETED_COPY)
 		return ACTION_KEEP;
-	return next->phase == POOL_FOUNDING && next->host[own].run == input->self->run ? ACTION_FOUND : ACTION_JOIN;
+	bool is_founder = next->phase == POOL_FOUNDING && next->host[own].run == input->self->run &&
+		input->copy == STEP_NO_COPY;
+
+	return is_founder ? ACTION_FOUND : ACTION_JOIN;
 }

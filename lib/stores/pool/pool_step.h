@@ -3,9 +3,9 @@
  *
  * Three rules make this safe with a registry that is stale, rolled back, lost or split:
  *
- *      1. The registry only suggests hosts. A record that omits a daemon never makes it close or delete its copy.
+ *      1. The registry only suggests hosts. A record that omits a daemon only makes it offer its vote to the other replicas.
  *      2. Only a directory that a founder created, in the run that the record names, may bootstrap the store.
- *      3. Deleting needs positive evidence: a tombstone, or a record in the phase DESTROYING.
+ *      3. Deleting needs positive evidence: a tombstone, a record in the phase DESTROYING, or a completed handover.
  */
 #ifndef POOL_POOL_STEP_H
 #define POOL_POOL_STEP_H
@@ -18,21 +18,30 @@ struct pool_self {
 	uint64_t run; /* random, and never 0 */
 };
 
+/* A replica leaves its group once it has no vote, and the store's number of voters have the data. */
+enum pool_departure { DEPARTURE_NONE, DEPARTURE_UNDER_WAY, DEPARTURE_DONE };
+
 /* What an open replica knows. All false: it is not open, or has no history. */
 struct replica_status {
 	bool has_history;
 	bool leads; /* and has applied every entry of earlier leaders */
 	bool is_unused; /* it may be destroyed without --force; only set if it leads */
 	bool is_final; /* it was unused, and refuses all later writes */
+	bool is_complete; /* it follows a leader, and has all the data */
+	enum pool_departure departure;
 };
+
+/* What a replica knows about a host of the record. */
+enum pool_membership { MEMBER_IS_GONE, MEMBER_IS_SILENT_VOTER, MEMBER_IS_IMPAIRED, MEMBER_IS_SOUND };
 
 struct step_input {
 	const struct pool_self *self;
 	const struct pool_record *record; /* of the registry; NULL: it has none */
 	bool has_tombstone; /* in the registry, or in the daemon's own list */
-	enum { STEP_NO_COPY, STEP_HAS_COPY, STEP_DELETED_COPY } copy;
+	enum { STEP_NO_COPY, STEP_HAS_COPY, STEP_DELETED_COPY, STEP_MOVED_COPY /* in this run */ } copy;
 	const struct pool_record *stored; /* STEP_HAS_COPY: the record beside the data */
 	struct replica_status status;
+	enum pool_membership member[POOL_HOSTS_MAX]; /* only set if the record is moving, or omits this daemon */
 	struct pool_voters voters; /* STEP_DELETED_COPY: when it was closed */
 	size_t predecessor; /* a host of the record that has our name and another key, and is gone; POOL_HOSTS_MAX: none */
 	msec time; /* for a new phase; see tombstones_next_time */
@@ -41,11 +50,14 @@ struct step_input {
 enum pool_action {
 	ACTION_KEEP,
 	ACTION_REPORT, /* keep the copy, although the registry does not explain it */
+	ACTION_HAND_OVER, /* for as long as the step returns this */
+	ACTION_DELETE_MOVED,
 	ACTION_DELETE,
 	/* The rest need a linearizable read of the registry. */
 	ACTION_FOUND,
 	ACTION_JOIN,
 	ACTION_FINALIZE, /* make the store refuse later writes, if it is still unused */
+	ACTION_DISMISS, /* take the vote from each silent voter that does not stay */
 	ACTION_WRITE, /* the record `next` */
 	ACTION_BURY /* replace the record by a tombstone */
 };

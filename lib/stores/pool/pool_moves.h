@@ -1,0 +1,54 @@
+/*
+ * pool_moves.h - plans the moves of replicas between hosts, one at a time for each store.
+ *
+ * A plan only adds a host as JOINING, and marks another as LEAVING. The hosts themselves do the rest (pool_step.h).
+ */
+#ifndef POOL_POOL_MOVES_H
+#define POOL_POOL_MOVES_H
+
+#include "mesh/discovery/id_set.h"
+#include "core/base/table.h"
+#include "stores/pool/pool_request.h"
+
+#define POOL_INCOMING_MAX 2 /* copies that one host fetches at a time */
+
+enum move_verdict {
+	MOVE_NONE,
+	MOVE_PLANNED, /* the record was changed */
+	MOVE_WAITS, /* for another move */
+	MOVE_LACKS_QUORUM,
+	MOVE_LACKS_HOST,
+	MOVE_IS_PAUSED /* too many hosts are absent for a timed repair */
+};
+
+/* The hosts of the pool that are not up. It is kept between plans. Zero-initialised: empty. */
+struct pool_absences {
+	struct id_table since; /* msec on the monotonic clock, by peer */
+};
+
+struct move_planner {
+	const struct registry *registry; /* borrowed; it must have a planner */
+	struct id_table loads; /* by peer */
+	struct id_set lost; /* absent for longer than the repair time */
+	struct id_set replaced; /* they were lost, and now have neither a replica nor a vote in the registry */
+	bool is_paused;
+};
+
+void move_planner_init(struct move_planner *planner, const struct registry *registry);
+void move_planner_fini(struct move_planner *planner);
+/* Enables timed repair, and updates the absences. Returns when the next host is lost. repair_after: MSEC_NEVER is valid. */
+msec move_planner_time(struct move_planner *planner, struct pool_absences *absences, msec now, msec repair_after);
+void pool_absences_fini(struct pool_absences *absences); /* leaves them empty and valid */
+
+/* Gives a live store its number of replicas, on hosts that are neither lost nor drained. */
+enum move_verdict move_plan_repair(struct move_planner *planner, struct pool_record *record);
+/* Moves a replica to a zone that has fewer of this store, or else to a host that has at least two replicas fewer. */
+enum move_verdict move_plan_balance(struct move_planner *planner, struct pool_record *record);
+
+bool move_has_quorum(const struct registry *registry, const struct pool_record *record); /* of its hosts that are up */
+/* Returns how many more hosts could get a replica of this store, and fills in why the other daemons cannot. */
+size_t move_count_targets(const struct registry *registry, const struct pool_record *record, struct pool_census *census);
+/* Whether the store can keep its number of replicas without this host. */
+bool move_can_spare(const struct registry *registry, const struct pool_record *record, const struct id *peer);
+
+#endif

@@ -1,0 +1,86 @@
+#!/usr/bin/env bats
+# The pool moves replicas: repair, remove, drain, scale and rebalance.
+# tests/run: long
+# shellcheck disable=SC2154  # bats sets $stderr
+load helper
+load pool
+
+has_members() { [ "$(mosaik group members --pool | wc -l)" = "$1" ]; }
+hosts_are() { [ "$(mosaik catalog stores -j | jq -r "select(.name == \"$1\") | .hosts[]" | sort | xargs)" = "$2" ]; }
+
+# filled [OPTION...]: h1 to h3 have a map and a stream, and h4 has nothing.
+filled() {
+	three "$@"
+	mosaik map create conf
+	mosaik stream create orders
+	mosaik map put conf k v
+	seq 1000 | mosaik produce --replicated orders
+	start h4 --expect 3 "$@"
+	eventually has_members 4
+}
+
+is_intact() {
+	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
+	mosaik consume orders --from begin --to end -w "$(scaled 20)" | cmp - <(seq 1000)
+}
+
+@test "a dead host is replaced without a command, and deletes its copies when it returns" {
+	filled --repair-after 5s
+	crash h3
+	eventually hosts_are conf 'h1 h2 h4'
+	eventually hosts_are orders 'h1 h2 h4'
+	start h3 --expect 3
+	eventually has_copies 6
+	eventually mosaik status
+	crash h1
+	is_intact
+}
+
+@test "remove replaces a dead host before it takes its votes" {
+	filled
+	crash h3
+	eventually mosaik node remove h3 2>remove.err
+	hosts_are conf 'h1 h2 h4'
+	run -1 grep 'one voter' remove.err h?.err
+	eventually mosaik status
+	crash h1
+	is_intact
+}
+
+@test "drain moves the stores, and refuses if no host fits" {
+	filled
+	mosaik node drain --data h3
+	hosts_are orders 'h1 h2 h4'
+	[ -z "$(find h3 -name placement)" ]
+	run -75 --separate-stderr mosaik node drain --data h2
+	[[ $stderr == *"map 'conf' fits on no other host"* ]]
+	stop h3
+	crash h1
+	is_intact
+}
+
+@test "scale changes the number of replicas" {
+	filled
+	run -75 --separate-stderr mosaik map scale conf --replicas 5
+	[[ $stderr == *"needs 5 hosts, and the pool has 4"* ]]
+	mosaik map scale conf --replicas 1
+	mosaik stream scale orders --replicas 1
+	eventually has_copies 2
+	eventually mosaik status
+	mosaik stream scale orders --replicas 3
+	eventually has_voter_set 3 mosaik stream status orders
+	is_intact
+}
+
+@test "rebalance uses a new host and its zone, also for a store with one replica" {
+	three --zone a
+	for n in 1 2; do mosaik map create "m$n"; done
+	for n in {1..6}; do mosaik cell create "c$n" --replicas 1 && mosaik cell set "c$n" "$n"; done
+	start h4 --expect 3 --zone b
+	eventually has_members 4
+	mosaik node rebalance
+	[ "$(mosaik catalog stores -j | jq -r '.hosts[]' | sort | uniq -c | xargs)" = '3 h1 3 h2 3 h3 3 h4' ]
+	[[ $(column m1 zones) == *b* && $(column m2 zones) == *b* ]]
+	for n in {1..6}; do [ "$(mosaik cell get "c$n")" = "$n" ]; done
+	eventually mosaik status
+}

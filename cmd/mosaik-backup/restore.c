@@ -9,6 +9,7 @@
 #include "core/base/memory.h"
 #include "cmd/mosaik-backup/disks.h"
 #include "cmd/mosaik-backup/input.h"
+#include "cmd/mosaik-backup/missing.h"
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/streams.h"
 #include "cmd/mosaik-backup/subcommands.h"
@@ -95,7 +96,8 @@ static int report_unserved(const struct job *job, const struct backup_store *sav
 	struct buffer types = {0};
 
 	backup_types_print(&saved->shape, &types);
-	report("no-replica", (const char *const[]){"serve the store with the saved kind and types first", NULL},
+	report("no-replica",
+		(const char *const[]){"add --create, or serve the store with the saved kind and types first", NULL},
 		"%s '%s' with types %.*s is not served on network '%s'%s", kind, saved->name, (int)types.size,
 		(const char *)buffer_bytes(&types).data, job->settings->common.network_text,
 		stores_have(&job->listed, saved->name) ? "; the store of that name has another kind, types or id" : "");
@@ -380,6 +382,8 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 		keys[i] = store_key_fingerprint(settings, settings->keys.text[i]);
 	backup_input_open(path, &input);
 	check_names(&job.request, path);
+	if (settings->creates)
+		status = missing_create(settings, &job.request);
 	find_targets(&job, path);
 	for (size_t i = 0; i < input.backup.count; i++)
 		status = worse(status, restore_store(&job, &input.backup.store[i]));

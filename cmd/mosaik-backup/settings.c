@@ -15,6 +15,7 @@ static const struct option_row rows[] = {
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "restore into the store whose id starts with ID"},
 	{0, "saved-id", OPTION_TEXT, FIELD(saved_id, const char *), "ID", NULL,
 		"restore the saved store whose id starts with ID"},
+	{0, "create", OPTION_FLAG, FIELD(creates, bool), NULL, NULL, "first create the missing stores in the pool"},
 	{.name = NULL},
 };
 
@@ -29,7 +30,7 @@ static const struct backup_row subcommands[] = {
 		save_run},
 	{{"list", "FILE", "verify a backup and list its stores; - is stdin", .options = "json columns"}, list_run},
 	{{"restore", "FILE STORE...|--all", "replace the content of these stores",
-		 .options = "key ticket raw-ticket require-ticket all into id saved-id",
+		 .options = "key ticket raw-ticket require-ticket all into id saved-id create",
 		 .page = "Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
 			 "Example: mosaik-backup restore all.mosaik conf"},
 		restore_run},

@@ -9,7 +9,7 @@
 struct backup_settings {
 	struct common common;
 	struct texts keys;   /* -k: paths of key files */
-	bool all, force;
+	bool all, force, creates;
 	const char *into;       /* the name of the target; NULL: the saved name */
 	const char *id;         /* a prefix of the target's id; NULL: any */
 	const char *saved_id;   /* a prefix of the saved store's id; NULL: any */

@@ -107,7 +107,8 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 static void report_restored(const char *name, bool is_copy, struct range records, uint64_t deleted)
 {
 	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64 "%s", name, records.end,
-		is_copy ? "" : "; drop it on its former hosts before they start, to avoid a split brain");
+		is_copy ? ""
+			: "; if it had serve lines on other hosts, drop it there before they start, to avoid a split brain");
 	if (deleted > 0)
 		warn("the retention of stream '%s' now deletes about %" PRIu64 " of the %" PRIu64
 		     " restored records; to read those, restore into a stream with --keep all",

@@ -104,11 +104,10 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 
 /* ---- restoring ---- */
 
-static void report_restored(const char *name, bool is_copy, struct range records, uint64_t deleted)
+static void report_restored(const char *name, bool has_new_id, struct range records, uint64_t deleted)
 {
 	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64 "%s", name, records.end,
-		is_copy ? ""
-			: "; if it had serve lines on other hosts, drop it there before they start, to avoid a split brain");
+		has_new_id ? "" : "; drop it on its former hosts before they start, to avoid a split brain");
 	if (deleted > 0)
 		warn("the retention of stream '%s' now deletes about %" PRIu64 " of the %" PRIu64
 		     " restored records; to read those, restore into a stream with --keep all",
@@ -261,6 +260,6 @@ int streams_restore(const struct backup_settings *settings, const struct backup_
 		remote_require(remote, SKILL_V0_6);
 	status = upload(&settings->common, remote, saved, plan, version);
 	if (status == EXIT_YES)
-		report_restored(saved->name, settings->into != NULL, plan->stream.records, plan->forecast.deleted);
+		report_restored(saved->name, !id_equal(&saved->id, &target->id), plan->stream.records, plan->forecast.deleted);
 	return remote_free(remote, status);
 }

@@ -20,6 +20,7 @@
 #define MEMORY_FILE "pool"
 #define PLACEMENT_FILE "placement"
 #define DROPPED_PREFIX "dropped-"
+#define STEM_ID_SIZE ((size_t)5) /* bytes; see store_directory_stem */
 
 /* A job may outlive its pool_disk, so the thread uses only its own copies. */
 struct pool_disk_job {
@@ -128,24 +129,44 @@ static void run_store(void *self)
 		job->error = replace_file(path, PLACEMENT_FILE, buffer_bytes(&job->content));
 }
 
+/* Returns whether this is the name of an archive or of a quarantined copy, and sets the first bytes of its group id. */
+static bool read_remnant(const char *name, uint8_t prefix[STEM_ID_SIZE])
+{
+	static const char *const reasons[] = {"damaged-", "replaced-", "archive-", "records-"};
+
+	for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
+		if (text_starts_with(bytes_of_text(name), reasons[i]) && strlen(name) > strlen(reasons[i]) + 2 * STEM_ID_SIZE)
+			return bytes_get_hex(bytes_of(name + strlen(reasons[i]), 2 * STEM_ID_SIZE), prefix);
+	return false;
+}
+
+/* The id of a placed store begins with its generation. */
+static void erase_remnants(const char *data, const struct tombstones *destroyed)
+{
+	DIR *listing = opendir(data);
+	const struct dirent *entry;
+	uint8_t prefix[STEM_ID_SIZE];
+	char path[PATH_MAX];
+
+	while (listing && (entry = readdir(listing)) != NULL)
+		if (read_remnant(entry->d_name, prefix) && tombstones_have_prefix(destroyed, bytes_of(prefix, sizeof prefix)) &&
+			directory_join(data, entry->d_name, path) == 0 && unlink(path) != 0)
+			directory_remove(path);
+	if (listing)
+		closedir(listing);
+}
+
+/* A former host of a store learns of its end only by the tombstone. */
 static void run_remember(void *self)
 {
 	struct pool_disk_job *job = self;
+	struct pool_memory memory;
 
-	job->error = replace_file(job->data, MEMORY_FILE, buffer_bytes(&job->content));
-}
-
-static bool is_remnant(const char *name, const struct id *group)
-{
-	static const char *const reasons[] = {"damaged", "replaced", "archive"};
-	char stem[ID_TEXT_SIZE];
-
-	for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {
-		store_directory_stem(reasons[i], group, stem);
-		if (text_starts_with(bytes_of_text(name), stem))
-			return true;
+	if (pool_memory_decode(buffer_bytes(&job->content), &memory) == OK) {
+		erase_remnants(job->data, &memory.tombstones);
+		tombstones_fini(&memory.tombstones);
 	}
-	return false;
+	job->error = replace_file(job->data, MEMORY_FILE, buffer_bytes(&job->content));
 }
 
 static void run_erase_store(void *self)
@@ -160,16 +181,11 @@ static void run_erase_store(void *self)
 static void run_erase_all(void *self)
 {
 	struct pool_disk_job *job = self;
-	DIR *listing = opendir(job->data);
-	const struct dirent *entry;
-	char path[PATH_MAX];
+	struct tombstones own = {0};
 
-	while (listing && (entry = readdir(listing)) != NULL)
-		if (is_remnant(entry->d_name, &job->group) && directory_join(job->data, entry->d_name, path) == 0 &&
-			unlink(path) != 0)
-			directory_remove(path);
-	if (listing)
-		closedir(listing);
+	(void)tombstones_add(&own, (struct tombstone){job->generation, 0});
+	erase_remnants(job->data, &own);
+	tombstones_fini(&own);
 	run_erase_store(job);
 }
 

@@ -92,6 +92,23 @@ void pool_network_announce_expected(struct pool_network *network, const struct t
 			pool_note_add_destroyed(network->destroyed, &known->slot[i].key);
 }
 
+void pool_network_retire_replaced(struct pool_network *network, msec now, struct group *group)
+{
+	struct group_member member;
+	struct id replaced = {{0}};
+	size_t voters_up = 0;
+
+	for (size_t n = 0; group && group_member_at(group, n, &member); n++) {
+		voters_up += member.voter && member.up;
+		if (member.up)
+			pool_note_remove_destroyed(network->destroyed, &member.member.peer);
+		else if (member.voter && pool_note_is_destroyed(node_catalog(node_of(network)), &member.member.peer))
+			replaced = member.member.peer;
+	}
+	if (!id_is_zero(&replaced) && voters_up >= 3 && group_leads(group))
+		group_declare_dead(group, now, &replaced);
+}
+
 void pool_network_flush(struct pool_network *network, msec now)
 {
 	if (strcmp(network->destroyed, network->published) == 0)
@@ -190,8 +207,9 @@ void pool_network_look(struct pool_network *network, const struct group *registr
 	*out = (struct pool_view){.candidate = network->candidate,
 		.count = count,
 		.expect = network->options->setup->expect,
-		.name_use = purpose == FOR_MOVE ? NAME_IS_FREE
-						: find_name_use(network, registry_of(group_state(registry)), spec),
+		.name_use = purpose == FOR_MOVE || !spec->kind[0]
+			? NAME_IS_FREE
+			: find_name_use(network, registry_of(group_state(registry)), spec),
 		.is_split = group_histories(registry, histories) > 1,
 		.random = purpose == FOR_MOVE ? 1 : participant_random(),
 		.wall = runtime_wall(network->options->session->runtime)};

@@ -25,6 +25,11 @@ void pool_network_announce_destroyed(struct pool_network *network, uint64_t gene
 void pool_network_announce_replaced(struct pool_network *network, const struct id *peer);
 /* Announces each destroyed store that the node still expects, as after a restart that has lost the dismissal. */
 void pool_network_announce_expected(struct pool_network *network, const struct tombstones *tombstones);
+/*
+ * For the registry and the lock group, which may be NULL: if we lead, a replaced daemon loses its vote, unless fewer than
+ * three would remain. Also withdraws the announcement of a daemon that has returned.
+ */
+void pool_network_retire_replaced(struct pool_network *network, msec now, struct group *group);
 void pool_network_flush(struct pool_network *network, msec now); /* publishes the announcements */
 
 /* registry: our member. The candidates are valid until the next call. */

@@ -222,7 +222,6 @@ static void on_opened(void *self, uint64_t generation)
 
 	if (generation == 0) {
 		registry_set_planner(group_state(stores_group(pool->registry)), &pool->planner);
-		group_role_set_zones(stores_group(pool->registry), pool_network_zones(&pool->network));
 		pool->founding_check_at = now;
 	}
 	pool_agent_on_reopened(&pool->agent, now, generation);
@@ -345,6 +344,19 @@ static void check_founding(struct pool_service *pool, msec now)
 	pool->founding_check_at = group && group_role(group).has_entries ? MSEC_NEVER : now + LOCK_FOUNDING_CHECK_EVERY;
 }
 
+static void review_voters(struct pool_service *pool, msec now)
+{
+	struct group *const groups[] = {stores_group(pool->registry), lock_service_member(pool->options.locks)};
+
+	for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {
+		if (groups[i])
+			group_role_set_zones(groups[i], pool_network_zones(&pool->network));
+		pool_network_retire_replaced(&pool->network, now, groups[i]);
+	}
+	if (groups[0])
+		stores_wake(pool->registry);
+}
+
 static enum pool_standing standing_of(const struct pool_service *pool, enum drain_mode drain)
 {
 	if (drain != DRAIN_OFF)
@@ -451,7 +463,7 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 		pool->standing = standing_of(pool, drain);
 		pool_network_publish(&pool->network, now, pool->standing);
 		pool_network_announce_expected(&pool->network, &pool->agent.memory.tombstones);
-		lock_service_set_zones(pool->options.locks, pool_network_zones(&pool->network));
+		review_voters(pool, now);
 		pool->publish_at = now + PUBLISH_EVERY;
 	}
 	const struct group *group = stores_group(pool->registry);

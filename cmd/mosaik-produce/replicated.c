@@ -210,7 +210,7 @@ static void print_warnings(struct publication *self, msec now)
 			self->stream);
 	else if (self->losses < appender->losses)
 		report("indeterminate", NULL,
-			"stream '%s' was recovered or restored at offset %" PRIu64
+			"stream '%s' was recovered, restored or replaced at offset %" PRIu64
 			", so records that were confirmed to this publisher may be lost; continuing",
 			self->stream, appender->run_first);
 	self->losses = appender->losses;

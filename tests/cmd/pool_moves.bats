@@ -68,7 +68,7 @@ is_intact() {
 	eventually has_copies 2
 	eventually mosaik status
 	mosaik stream scale orders --replicas 3
-	eventually has_voter_set 3 mosaik stream status orders
+	[ "$(mosaik stream status orders -o voters)" = 3 ]
 	is_intact
 }
 
@@ -83,4 +83,31 @@ is_intact() {
 	[[ $(column m1 zones) == *b* && $(column m2 zones) == *b* ]]
 	for n in {1..6}; do [ "$(mosaik cell get "c$n")" = "$n" ]; done
 	eventually mosaik status
+}
+
+@test "a former host deletes its archives of a destroyed store" {
+	filled
+	id=$(column orders id | cut -c 1-10)
+	mkdir "h4/records-$id-1" h4/records-0123456789-1
+	mosaik stream destroy orders --force
+	eventually test ! -e "h4/records-$id-1"
+	[ -e h4/records-0123456789-1 ]
+}
+
+@test "a new disk in a pool of four leaves no dead voter" {
+	filled
+	eventually mosaik status
+	crash h1
+	rm -r h1
+	start h1 --expect 3
+	has_no_dead_voter() { has_members 4 && has_copies 6 && mosaik status; }
+	eventually has_no_dead_voter
+}
+
+@test "every daemon finds a store as soon as it is created" {
+	filled
+	for n in {1..12}; do
+		mosaik map create "m$n" --replicas 1
+		mosaik map put "m$n" k v --no-local -p "$(cat "h$((1 + n % 4)).address")"
+	done
 }

@@ -255,7 +255,7 @@ open_publisher() { # [OPTION...]
 	exec 8>&-
 	status_of "$publisher"
 	[ "$exit_status" -eq 124 ]
-	grep 'recovered or restored at offset 1' publisher.err
+	grep 'recovered, restored or replaced at offset 1' publisher.err
 	eventually prints "kept lost new" cat plain
 	run -65 --separate-stderr read_all --from "$old_run:2"
 	[[ $output == new && $stderr == *"stream 'orders' was recovered or restored"*"offset 1 "* ]]

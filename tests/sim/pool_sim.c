@@ -130,6 +130,8 @@ static void look(void *self, const struct pool_spec *spec, enum pool_purpose pur
 		*candidate = (struct pool_candidate){.peer = sim->host[i].disk.key,
 			.run = sim->host[i].agent.self.run,
 			.obstacle = sim->host[i].is_drained ? OBSTACLE_DRAIN : OBSTACLE_NONE};
+		if (sim->host[i].is_disk_full && !sim->host[i].is_drained)
+			candidate->obstacle = OBSTACLE_ROOM;
 		if (!reaches(host, &sim->host[i]))
 			candidate->obstacle = OBSTACLE_DOWN;
 		snprintf(candidate->name, sizeof candidate->name, "h%zu", i);
@@ -296,7 +298,7 @@ static void erase_copy(void *self, const struct pool_record *record, enum pool_e
 
 	if (erasure == ERASE_MOVED)
 		pool_sim_require(host->sim,
-			store->voters > 0 &&
+			!host->disk.directory[index_of(record)].has_history ||
 				voter_index(store, host->disk.directory[index_of(record)].incarnation) == store->voters,
 			"the copy of a voter was deleted");
 	else
@@ -515,6 +517,8 @@ static void advance_handover(struct sim_pool_host *host, size_t n, const struct 
 	const struct sim_store *store = &host->sim->store[n];
 	size_t others = 0;
 
+	if (replica->handover > 0 && !host->disk.directory[n].has_history)
+		replica->departure = DEPARTURE_DONE;
 	if (replica->handover == 0 || !host->disk.directory[n].has_history)
 		return;
 	for (size_t i = 0; i < members->count; i++)
@@ -542,7 +546,8 @@ static void replicate(struct pool_sim *sim, size_t n, const struct sim_members *
 	for (size_t i = 0; i < members->count; i++) {
 		struct sim_directory *directory = &members->host[i]->disk.directory[n];
 
-		if (!directory->has_history && !chance(sim, 10))
+		if (!directory->has_history &&
+			(!is_member(members->host[i], n) || members->host[i]->is_disk_full || !chance(sim, 10)))
 			continue;
 		if (!directory->has_history)
 			pool_agent_wake(&members->host[i]->agent, sim->now);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "mesh/access/access.h"
+#include "mesh/discovery/pool_note.h"
 #include "node/node_lookup.h"
 #include "node/node_refusal.h"
 
@@ -24,11 +25,11 @@ static void ask_for_name(struct remote *remote)
 	struct excerpt_query query = {.kind = wanted->kind,
 		.name = wanted->name,
 		.others = runs_long ? CATALOG_PEERS_MAX : OTHERS_MAX,
-		.subject = {NODE_CUT_OFF_SUBJECT}};
+		.subject = {NODE_CUT_OFF_SUBJECT, POOL_NOTE_SUBJECT}};
 
 	for (size_t i = 0; wanted->subjects && wanted->subjects[i]; i++) {
-		ASSERT(i + 1 < EXCERPT_SUBJECTS_MAX);
-		query.subject[i + 1] = wanted->subjects[i];
+		ASSERT(i + 2 < EXCERPT_SUBJECTS_MAX);
+		query.subject[i + 2] = wanted->subjects[i];
 	}
 	node_lookup_set(remote->catalog.node, &query);
 }

@@ -486,10 +486,9 @@ struct lock_service *lock_service_open_beside(const struct participant *first)
 			.replicas = options->expect});
 }
 
-void lock_service_set_zones(struct lock_service *lock_service, struct raft_zones zones)
+struct group *lock_service_member(const struct lock_service *lock_service)
 {
-	if (lock_service && lock_service->participant.group)
-		group_role_set_zones(lock_service->participant.group, zones);
+	return lock_service ? lock_service->participant.group : NULL;
 }
 
 void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas)

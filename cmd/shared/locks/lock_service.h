@@ -48,7 +48,7 @@ struct lock_service *lock_service_open_beside(const struct participant *first);
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact);
 void lock_service_turn(struct lock_service *lock_service, msec now);
 void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas); /* see lock_service_options */
-void lock_service_set_zones(struct lock_service *lock_service, struct raft_zones zones); /* until it reopens its store */
+struct group *lock_service_member(const struct lock_service *lock_service); /* borrowed for this turn; NULL: it is closed */
 msec lock_service_deadline(const struct lock_service *lock_service);
 bool lock_service_is_replaying(const struct lock_service *lock_service); /* the log that it had at its start */
 /* Returns why this server cannot grant locks now. NULL if it can, or if it has been drained. */

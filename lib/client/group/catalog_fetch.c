@@ -3,8 +3,10 @@
  */
 #include "client/group/catalog_fetch.h"
 
+#include "mesh/discovery/pool_note.h"
 #include "node/node.h"
 
+#define GOSSIP_TIME 1000 /* msec */
 #define JOIN_TIME 1000   /* msec until a new node has the whole catalog */
 #define JOIN_TIME_MAX 10000 /* msec for which a node may still be waiting for its first peer */
 #define JOIN_PATIENCE 4000  /* msec for the other nodes to respond then; less than the default timeout of a write */
@@ -117,4 +119,16 @@ bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now)
 bool catalog_fetch_has_open_requests(const struct catalog_fetch *fetch)
 {
 	return !node_asks_are_finished(fetch->node);
+}
+
+bool catalog_fetch_awaits_gossip(const struct catalog_fetch *fetch, msec now)
+{
+	struct pool_note note;
+
+	if (now - fetch->started_at >= GOSSIP_TIME)
+		return false;
+	CATALOG_EACH (peer, node_catalog(fetch->node))
+		if (pool_note_read(&peer->entry->card, &note))
+			return true;
+	return false;
 }

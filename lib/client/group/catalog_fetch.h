@@ -25,21 +25,21 @@ struct catalog_fetch {
 
 	/* OVERDUE is set by a driver that passes on the previous catalog because the response is late. That ends no search. */
 	enum { CATALOG_FETCH_IDLE, CATALOG_FETCH_FULL, CATALOG_FETCH_INCREMENTAL, CATALOG_FETCH_OVERDUE } state;
-	msec ask_at;          /* time of the next request; MSEC_NEVER: none is scheduled */
-	msec grace_until;     /* set while a group client replaces a lost member, or a name is being looked up */
-	bool is_partial;      /* see catalog_fetch_widen; cleared when a member is found */
+	msec ask_at; /* time of the next request; MSEC_NEVER: none is scheduled */
+	msec grace_until; /* set while a group client replaces a lost member, or a name is being looked up */
+	bool is_partial; /* see catalog_fetch_widen; cleared when a member is found */
 	size_t answers;
 	msec answered_at;
-	struct id member;     /* the node that responded last */
-	struct id preferred;  /* a peer that is known to be up, for the next full request; zero: none */
-	size_t cursor;        /* in the catalog: where the peers of the next full request start */
-	enum error failure;   /* why the last request failed */
+	struct id member; /* the node that responded last */
+	struct id preferred; /* a peer that is known to be up, for the next full request; zero: none */
+	size_t cursor; /* in the catalog: where the peers of the next full request start */
+	enum error failure; /* why the last request failed */
 };
 
 enum catalog_fetch_action {
-	CATALOG_FETCH_WAIT,         /* for a fact, or until catalog_fetch_deadline */
-	CATALOG_FETCH_ASK_PINNED,   /* send the request to `pinned` */
-	CATALOG_FETCH_ASK_SEEDS     /* send the request to the seeds, then call catalog_fetch_ask_peers */
+	CATALOG_FETCH_WAIT, /* for a fact, or until catalog_fetch_deadline */
+	CATALOG_FETCH_ASK_PINNED, /* send the request to `pinned` */
+	CATALOG_FETCH_ASK_SEEDS /* send the request to the seeds, then call catalog_fetch_ask_peers */
 };
 enum catalog_fetch_action catalog_fetch_next(struct catalog_fetch *fetch, msec now);
 msec catalog_fetch_deadline(const struct catalog_fetch *fetch);
@@ -61,5 +61,7 @@ bool catalog_fetch_awaits_others(const struct catalog_fetch *fetch, msec now);
 bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now);
 /* Whether some node has yet to respond or fail. A response after the first is no event, but adds to the catalog. */
 bool catalog_fetch_has_open_requests(const struct catalog_fetch *fetch);
+/* In a network with a pool, a store may have been created a moment ago, on a host whose news has yet to arrive. */
+bool catalog_fetch_awaits_gossip(const struct catalog_fetch *fetch, msec now);
 
 #endif

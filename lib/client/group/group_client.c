@@ -353,7 +353,8 @@ static void on_all_tried(struct group_client *client, msec now)
 		client->options.access = CLIENT_ANY_HISTORY;
 		search(client, now);
 	} else if (may_wait(client, now) || now < client->fetch->grace_until || client->fetch->state == CATALOG_FETCH_OVERDUE ||
-		(is_unlisted && catalog_fetch_is_new(client->fetch, now))) {
+		(is_unlisted &&
+			(catalog_fetch_is_new(client->fetch, now) || catalog_fetch_awaits_gossip(client->fetch, now)))) {
 		client->fetch->ask_at = now + (is_overdue ? SEARCH_INTERVAL_SLOW : SEARCH_INTERVAL);
 		if (is_overdue)
 			warn_once(client, GROUP_CLIENT_WARN);

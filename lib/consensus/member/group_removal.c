@@ -69,8 +69,6 @@ void group_handover_turn(struct group_handover *handover, msec now, struct group
 	if (now < handover->due)
 		return;
 	handover->due = now + STEP;
-	if (!role.has_entries) /* it cannot know that another member has the data */
-		return;
 	group_drain_probe(group, now, handover->began_at);
 	enum drain_state state = group_drain_state(group, now, &(struct drain_terms){.voters = handover->voters});
 	enum preference wanted = group_drain_preference(state, PREFER_NORMAL);

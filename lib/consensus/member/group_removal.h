@@ -37,7 +37,10 @@ struct group_handover {
 	bool is_done; /* call group_leave */
 };
 
-/* Changes the member's preference, which the caller must set back to PREFER_NORMAL if it cancels the handover. */
+/*
+ * Changes the member's preference, which the caller must set back to PREFER_NORMAL if it cancels the handover.
+ * A member without a history is done at once, so the caller must check that others have the data.
+ */
 void group_handover_turn(struct group_handover *handover, msec now, struct group *group);
 
 #endif

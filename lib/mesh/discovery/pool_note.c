@@ -40,16 +40,30 @@ bool pool_note_read(const struct card *card, struct pool_note *out)
 	return true;
 }
 
-bool pool_note_names_destroyed(const char *text, const struct id *group)
+/* Returns the offset of the id in the text, or SIZE_MAX. */
+static size_t find_id(const char *text, const struct id *id)
 {
 	size_t size = text ? strlen(text) : 0;
 	char digits[POOL_NOTE_ID_DIGITS];
 
-	bytes_put_hex(digits, bytes_of(group->byte, sizeof digits / 2));
+	bytes_put_hex(digits, bytes_of(id->byte, sizeof digits / 2));
 	for (size_t at = 0; at + sizeof digits <= size; at += sizeof digits)
 		if (memcmp(text + at, digits, sizeof digits) == 0)
-			return true;
-	return false;
+			return at;
+	return SIZE_MAX;
+}
+
+bool pool_note_names_destroyed(const char *text, const struct id *group)
+{
+	return find_id(text, group) != SIZE_MAX;
+}
+
+void pool_note_remove_destroyed(char text[POOL_NOTE_SIZE], const struct id *id)
+{
+	size_t at = find_id(text, id);
+
+	if (at != SIZE_MAX)
+		memmove(text + at, text + at + POOL_NOTE_ID_DIGITS, strlen(text) - at - POOL_NOTE_ID_DIGITS + 1);
 }
 
 void pool_note_add_destroyed(char text[POOL_NOTE_SIZE], const struct id *group)

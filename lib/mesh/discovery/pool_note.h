@@ -36,6 +36,7 @@ bool pool_note_read(const struct card *card, struct pool_note *out); /* false: t
 
 /* Adds a group to the text of a "destroyed" note, which may be empty. */
 void pool_note_add_destroyed(char text[POOL_NOTE_SIZE], const struct id *group);
+void pool_note_remove_destroyed(char text[POOL_NOTE_SIZE], const struct id *id);
 bool pool_note_names_destroyed(const char *text, const struct id *group); /* text may be NULL */
 const char *pool_note_destroyed(const struct card *card); /* borrowed; NULL: it has none */
 bool pool_note_is_destroyed(const struct catalog *catalog, const struct id *group); /* according to any node */

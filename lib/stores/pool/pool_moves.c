@@ -120,13 +120,13 @@ msec move_planner_time(struct move_planner *planner, struct pool_absences *absen
 	for (size_t i = absences->since.count; i-- > 0;) {
 		const struct id peer = absences->since.slot[i].key;
 		msec lost_at = msec_after(*(const msec *)absences->since.slot[i].value, repair_after);
-		bool is_back = find_present(&view, &peer) != NULL, is_needed = id_set_has(&absent, &peer);
+		bool is_back = find_present(&view, &peer) != NULL, is_needed = id_table_get(&planner->loads, &peer) != NULL;
 
 		if (!is_back && now < lost_at)
 			due = msec_min(due, lost_at);
-		else if (!is_back)
+		else if (!is_back && (is_needed || !planner->is_paused))
 			id_set_add(is_needed ? &planner->lost : &planner->replaced, &peer);
-		if (is_back || (now >= lost_at && !is_needed))
+		if (is_back || (now >= lost_at && !id_set_has(&absent, &peer)))
 			memory_free(id_table_remove(&absences->since, &peer));
 	}
 	id_set_fini(&absent);
@@ -300,6 +300,27 @@ static size_t choose_source(const struct move_planner *planner, const struct poo
 	return lost != NO_HOST ? lost : find_drained(view, record);
 }
 
+/* The full host keeps its partial copy until the move has ended, so it is not chosen again. */
+static enum move_verdict replace_full_target(struct move_planner *planner, struct pool_record *record)
+{
+	struct pool_view view;
+	size_t full = NO_HOST;
+
+	planner->registry->planner->look(planner->registry->planner->self, &(struct pool_spec){0}, FOR_REQUEST, &view);
+	for (size_t i = 0; i < record->hosts; i++) {
+		const struct pool_candidate *candidate = find_present(&view, &record->host[i].peer);
+
+		if (record->host[i].state == POOL_HOST_JOINING && candidate && candidate->obstacle == OBSTACLE_ROOM)
+			full = i;
+	}
+	if (full == NO_HOST)
+		return MOVE_WAITS;
+	view = look(planner->registry, &record->spec);
+	const struct pool_candidate *target = choose_target(planner, &view, record, full);
+
+	return target ? begin_move(planner, record, full, target) : MOVE_LACKS_HOST;
+}
+
 enum move_verdict move_plan_repair(struct move_planner *planner, struct pool_record *record)
 {
 	struct pool_view view = look(planner->registry, &(struct pool_spec){0});
@@ -308,14 +329,14 @@ enum move_verdict move_plan_repair(struct move_planner *planner, struct pool_rec
 
 	if (record->phase != POOL_LIVE || view.is_split)
 		return MOVE_NONE;
-	if (source == NO_HOST && staying == record->spec.replicas)
+	if (source == NO_HOST && staying == record->spec.replicas && pool_record_count(record, POOL_HOST_JOINING) == 0)
 		return find_lost(planner, record) != NO_HOST ? MOVE_IS_PAUSED : MOVE_NONE;
 	if (cancels)
 		return begin_move(planner, record, source, NULL);
 	if (!has_quorum(&view, record))
 		return MOVE_LACKS_QUORUM;
 	if (pool_record_count(record, POOL_HOST_JOINING) > 0)
-		return MOVE_WAITS;
+		return replace_full_target(planner, record);
 	if (staying > record->spec.replicas && pool_record_count(record, POOL_HOST_LEAVING) > 0)
 		return MOVE_WAITS;
 	if (staying > record->spec.replicas)

@@ -30,7 +30,7 @@ struct move_planner {
 	const struct registry *registry; /* borrowed; it must have a planner */
 	struct id_table loads; /* by peer */
 	struct id_set lost; /* absent for longer than the repair time */
-	struct id_set replaced; /* they were lost, and now have neither a replica nor a vote in the registry */
+	struct id_set replaced; /* they were lost, and no record lists them */
 	bool is_paused;
 };
 

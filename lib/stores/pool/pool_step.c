@@ -62,7 +62,7 @@ static enum pool_action step_departing(const struct step_input *input, enum pool
 		return ACTION_KEEP;
 	if (input->status.departure != DEPARTURE_NONE)
 		return input->status.departure == DEPARTURE_DONE ? ACTION_DELETE_MOVED : ACTION_HAND_OVER;
-	return input->status.has_history && has_successors(input) ? ACTION_HAND_OVER : waiting;
+	return has_successors(input) ? ACTION_HAND_OVER : waiting;
 }
 
 /* For the store's leader: removes a departed host from the record. */

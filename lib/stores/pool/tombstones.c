@@ -58,6 +58,15 @@ bool tombstones_have(const struct tombstones *set, uint64_t generation)
 	return tree_get(&set->by_generation, generation_of(encode((struct tombstone){generation, 0}, room))) != NULL;
 }
 
+bool tombstones_have_prefix(const struct tombstones *set, struct bytes prefix)
+{
+	size_t rank = tree_rank(&set->by_generation, prefix);
+
+	ASSERT(prefix.size <= NUMBER_SIZE);
+	return rank < tree_count(&set->by_generation) &&
+		bytes_equal(bytes_of(tree_entry_key(tree_at(&set->by_generation, rank)).data, prefix.size), prefix);
+}
+
 bool tombstones_lack(const struct tombstones *set, struct tombstone tombstone)
 {
 	uint8_t room[TOMBSTONE_SIZE];

@@ -23,6 +23,7 @@ void tombstones_fini(struct tombstones *set); /* leaves it empty and valid */
 size_t tombstones_count(const struct tombstones *set);
 struct tombstone tombstones_at(const struct tombstones *set, size_t n); /* the oldest first */
 bool tombstones_have(const struct tombstones *set, uint64_t generation);
+bool tombstones_have_prefix(const struct tombstones *set, struct bytes prefix); /* of a big-endian generation */
 /* Whether tombstones_add would change the set. A full set refuses a tombstone that is older than all its own. */
 bool tombstones_lack(const struct tombstones *set, struct tombstone tombstone);
 bool tombstones_add(struct tombstones *set, struct tombstone tombstone); /* returns whether the set has changed */

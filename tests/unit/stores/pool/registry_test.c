@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "core/wire/cbor.h"
-#include "stores/pool/pool_plan.h"
+#include "stores/pool/pool_moves.h"
 
 static struct pool_record record_of(uint64_t generation)
 {
@@ -116,11 +116,40 @@ static void the_plan_prefers_a_new_zone_and_uses_a_host_name_once(void **unused)
 	assert_int_equal(pool_plan_default_replicas(pool, 1, 3), 3);
 }
 
+static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
+{
+	(void)spec;
+	(void)purpose;
+	*out = (struct pool_view){.candidate = self, .count = 3};
+}
+
+static void a_full_target_is_exchanged_for_another(void **unused)
+{
+	struct pool_candidate pool[] = {{{{1}}, "a", "", 1, 0, OBSTACLE_DRAIN}, {{{2}}, "b", "", 1, 0, OBSTACLE_ROOM},
+		{{{3}}, "c", "", 1, 0, OBSTACLE_ROOM}};
+	const struct pool_planner source = {look, pool};
+	const struct registry registry = {.planner = &source};
+	struct pool_record record = record_of(1);
+	struct move_planner planner;
+
+	(void)unused;
+	record.phase = POOL_LIVE;
+	record.host[0].state = POOL_HOST_LEAVING;
+	record.host[record.hosts++] = (struct pool_host){.peer = {{2}}, .name = "b", .state = POOL_HOST_JOINING};
+	move_planner_init(&planner, &registry);
+	assert_int_equal(move_plan_repair(&planner, &record), MOVE_LACKS_HOST);
+	pool[2].obstacle = OBSTACLE_NONE;
+	assert_int_equal(move_plan_repair(&planner, &record), MOVE_PLANNED);
+	assert_true(record.host[1].state == POOL_HOST_LEAVING && record.host[2].state == POOL_HOST_JOINING);
+	move_planner_fini(&planner);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_write_fails_if_the_registry_has_changed_since_it_was_planned),
 		cmocka_unit_test(a_snapshot_restores_records_and_tombstones),
+		cmocka_unit_test(a_full_target_is_exchanged_for_another),
 		cmocka_unit_test(only_the_newest_tombstones_are_kept),
 		cmocka_unit_test(the_plan_prefers_a_new_zone_and_uses_a_host_name_once),
 	};

@@ -42,7 +42,7 @@ static const struct stream_row subcommands[] = {
 	{{"create", "STREAM", "create a stream in the pool", .options = "keep replicas on retry lan wan"}, replicas_create, 1,
 		1},
 	{{"destroy", "STREAM", "delete a placed stream on all hosts", .options = "force id"}, replicas_destroy, 1, 1},
-	{{"scale", "STREAM", "change the number of replicas", .options = "replicas id"}, replicas_scale, 1, 1},
+	{{"scale", "STREAM --replicas N", "change the number of replicas", .options = "replicas id"}, replicas_scale, 1, 1},
 	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote reader wan memory-limit"},
 		replicas_serve, 1, 1},
 	{{"info", "STREAM", "print the offsets, size and retention", .options = "local columns id"}, verbs_info, 1, 1},

@@ -28,7 +28,7 @@
 		"Create a store on the daemons of the pool, and wait until it accepts writes."}, .action = VERB_DO_CREATE}, \
 	{{"destroy", "STORE", "delete a placed store on all hosts", "force id", \
 		"Delete a store that create has made. Without --force, it must be empty."}, .action = VERB_DO_DESTROY}, \
-	{{"scale", "STORE", "change the number of replicas", "replicas id", \
+	{{"scale", "STORE --replicas N", "change the number of replicas", "replicas id", \
 		"Give a placed store --replicas N, and wait until it has them."}, .action = VERB_DO_SCALE}, \
 	{{"serve", "STORE... | STORE -", "run a replica", \
 		"data lan expect keep-vote reader wan memory-limit quota" more, \

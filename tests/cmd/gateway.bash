@@ -13,7 +13,7 @@ gateway() {
 tcp_gateway() {
 	export TOKEN=0123456789abcdef0123456789abcdef GATEWAY
 	(umask 077 && echo "$TOKEN" >token)
-	ready mosaik-gateway --listen "${1:-127.0.0.1:0}" --token-file token -W "$(scaled 30)" >url 2>>gateway.err
+	ready mosaik-gateway --listen "${1:-127.0.0.1:0}" --token-file token -W "$(scaled 30)" "${@:2}" >url 2>>gateway.err
 	GATEWAY=$(<url)
 }
 

@@ -10,8 +10,9 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 @test "the OpenAPI document is valid, and describes the responses of every route" {
 	[ -d /usr/share/openapi-specification ] && /usr/bin/python3 -c 'import jsonschema, yaml' ||
 		skip "needs openapi-specification, python3-jsonschema and python3-yaml"
-	daemon {map,set,vec,cell,once}' s' 'pqueue s --capacity 2' 'stream s --keep 1G'
-	tcp_gateway
+	MOSAIK_BOOTSTRAP_POOL=1 daemon {map,set,vec,cell,once}' s' 'pqueue s --capacity 2' 'stream s --keep 1G'
+	eventually mosaik-group status --pool
+	tcp_gateway 127.0.0.1:0 --allow-create
 	/usr/bin/python3 -B "$BATS_TEST_DIRNAME/gateway_openapi.py"
 }
 

@@ -1,6 +1,7 @@
 """Validates the OpenAPI document of $GATEWAY, calls each of its routes, and checks the requests and responses against it.
 
 The network must serve one empty store named s of each kind. The queue has a capacity of 2.
+It also needs a pool, and the gateway needs --allow-create.
 """
 import http.client
 import json
@@ -47,12 +48,12 @@ class Gateway:
         self.watches: list[tuple[http.client.HTTPResponse, dict]] = []
         assert len({one["operationId"] for path in self.paths.values() for one in path.values()}) == len(self.paths)
 
-    def request(self, path: str, expected: int, body: dict) -> Any:
+    def request(self, path: str, expected: int, body: dict, name: str = "s") -> Any:
         print(path, body)
         (method, operation), = self.paths[path].items()
         if body or operation.get("requestBody", {}).get("required"):
             jsonschema.Draft4Validator(operation["requestBody"]["content"]["application/json"]["schema"]).validate(body)
-        response = send(method.upper(), path.format(name="s"), body)
+        response = send(method.upper(), path.format(name=name), body)
         assert response.status == expected, response.read()
         media = response.headers.get_content_type()
         schema = operation["responses"]["200" if expected == 200 else "default"]["content"][media]["schema"]
@@ -171,12 +172,21 @@ def use_stream(call: Gateway) -> None:
     assert call("stream mark", as_="outbox") == {"mark": 3}
 
 
+def use_pool(call: Gateway) -> None:
+    options = {"stream": {"keep": 604800, "keep_bytes": 1 << 20, "attempts": 2}, "pqueue": {"capacity": 2, "quota": 1 << 20},
+               "map": {"types": "str:json", "replicas": 1, "on": "bootstrap"}}
+    for kind in "map", "set", "vec", "cell", "once", "pqueue", "stream":
+        call(f"{kind} create", 409)
+        call.request(f"/v1/{kind}/{{name}}/create.json", 200, options.get(kind, {}), "placed")
+        call.request(f"/v1/{kind}/{{name}}/destroy.json", 200, {"force": True}, "placed")
+
+
 def main() -> None:
     call = Gateway()
     for kind in "map", "set", "vec", "cell", "once":
         call(f"{kind} watch")
     call("pqueue watch", outcomes=True)
-    for use in use_revisions, use_map, use_small_kinds, use_queue, use_stream:
+    for use in use_revisions, use_map, use_small_kinds, use_queue, use_stream, use_pool:
         use(call)
     call.read_watches()
     lease = call("lock acquire", wait=600, ttl=600)["lease"]

@@ -23,7 +23,8 @@ start_hosts() { for name in a b c; do start_service $name; done; }
 stop_hosts() { for name in a b c; do stop_service $name; done; }
 m() { as alice@a mosaik "$1" -w "$patience" "${@:2}"; }
 root() { as root@b mosaik "$1" -w "$patience" "${@:2}"; }
-all_vote() { [ "$(as alice@a mosaik catalog groups -o up | uniq -c | xargs)" = '10 3' ]; }
+all_vote() { [ "$(as alice@a mosaik catalog groups -o up | uniq -c | xargs)" = '11 3' ]; }
+create_map() { as root@a env MOSAIK_HOST_FILE=/etc/mosaik/network.host mosaik map create conf -W "$patience"; }
 token() { m group lock job -- printenv MOSAIK_LOCK_TOKEN; }
 has_backlog() { [ "$(as alice@a mosaik catalog backlog "$1" -o records)" = "$2" ]; }
 stop() { kill "$1" && status_of "$1"; }
@@ -51,6 +52,7 @@ deploy() {
 }
 
 fill() {
+	create_map
 	m map put conf motd hello
 	m set add tags x
 	m vec push list 7
@@ -91,7 +93,7 @@ rotate() {
 	for name in a b c; do
 		install -m 600 new $name/lib/root/net.new
 		as root@$name sh -ec "$rotate" >moved
-		[ "$(cut -f 3 moved | sort | uniq -c | xargs)" = '1 current 9 moved' ]
+		[ "$(cut -f 3 moved | sort | uniq -c | xargs)" = '1 current 10 moved' ]
 		[ -z "$(find $name/lib/mosaik ! -uid 900)" ]
 	done
 	for data in spools outbox; do as root@a mosaik node rekey /etc/mosaik/network.old --data ../alice/$data; done
@@ -116,6 +118,7 @@ restore_backup() {
 	stop_hosts
 	rm -r {a,b,c}/lib/mosaik
 	start_hosts
+	create_map
 	eventually all_vote
 	root backup restore -k vault.key all.backup --all
 	content | diff before -

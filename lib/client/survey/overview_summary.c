@@ -121,8 +121,12 @@ static bool has_outdated_voters(const struct overview_store *store, const struct
 	for (size_t i = 0; i < replica->voters; i++) {
 		const struct overview_replica *voter = id_table_get(&store->replicas, &replica->voter[i].peer);
 
-		former += voter && voter->voters > 0 && !overview_is_own_voter(voter) &&
-			id_equal(&voter->report.status.lineage, &replica->report.status.lineage);
+		if (!voter || voter->voters == 0 || overview_is_own_voter(voter) ||
+			!id_equal(&voter->report.status.lineage, &replica->report.status.lineage))
+			continue;
+		if (voter->report.status.log_last > replica->report.status.log_last)
+			return true;
+		former++;
 	}
 	return 2 * former > replica->voters;
 }

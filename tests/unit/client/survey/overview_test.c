@@ -575,6 +575,24 @@ static void a_change_of_voters_that_one_replica_has_missed_is_no_network_fault(v
 	overview_fini(&network.overview);
 }
 
+static void the_voters_of_the_longer_log_are_shown(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].is_unlisted = network.host[2].is_silent = true;
+	network.host[2].condition = CONDITION_DOWN;
+	for (unsigned n = 0; n < 2; n++)
+		lose_leader(&network, n, CONDITION_OK);
+	network.host[1].report.status.log_last += 2;
+	network.host[1].report.status.voters = 1;
+	network.host[1].report.status.voters_up = 0;
+	network.host[1].non_voters = 3;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down ");
+	assert_mentions(&network, "0 of 1 voters up");
+	overview_fini(&network.overview);
+}
+
 static void the_running_voters_of_a_deleted_store_are_not_down(void **state)
 {
 	struct network network = healthy();
@@ -732,6 +750,7 @@ int main(void)
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),
 		cmocka_unit_test(a_voter_that_has_passed_on_its_vote_does_not_count_as_up),
 		cmocka_unit_test(a_change_of_voters_that_one_replica_has_missed_is_no_network_fault),
+		cmocka_unit_test(the_voters_of_the_longer_log_are_shown),
 		cmocka_unit_test(the_running_voters_of_a_deleted_store_are_not_down),
 	};
 

@@ -76,7 +76,7 @@ struct pool_view {
 enum pool_purpose { FOR_REQUEST, FOR_MOVE };
 
 struct pool_planner {
-	/* A spec without a kind stands for any store. */
+	/* A spec without a kind matches any store. */
 	void (*look)(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out);
 	void *self;
 };

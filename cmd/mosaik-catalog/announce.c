@@ -5,6 +5,7 @@
 #include <signal.h>
 
 #include "cmd/mosaik-catalog/subcommands.h"
+#include "cmd/mosaik-catalog/tag_file.h"
 #include "cmd/shared/stdio/command.h"
 #include "cmd/shared/session/session_stats.h"
 
@@ -13,6 +14,7 @@ struct announcement {
 	struct session session;
 	char **command;
 	struct child *child;
+	struct tag_file *tag_file; /* NULL: none */
 	bool is_refused;           /* an older process has our key; CMD was told to end */
 	bool is_late;              /* -W has passed; CMD was told to end */
 };
@@ -49,6 +51,7 @@ static void turn(void *self, msec now)
 	while (node_next_fact(runtime_node(announcement->session.runtime), &fact))
 		if (session_hear(&announcement->session, &fact))
 			refuse(announcement);
+	tag_file_turn(announcement->tag_file, now, runtime_node(announcement->session.runtime));
 	if (!announcement->child && !announcement->is_refused)
 		start(announcement);
 	if (announcement->child && child_has_ended(announcement->child, &status)) {
@@ -67,7 +70,7 @@ static msec deadline(void *self)
 {
 	const struct announcement *announcement = self;
 
-	return session_deadline(&announcement->session);
+	return msec_min(session_deadline(&announcement->session), tag_file_deadline(announcement->tag_file));
 }
 
 static void on_signal(void *self, int number)
@@ -85,11 +88,15 @@ int announce_run(const struct catalog_settings *settings, int count, char **oper
 	static const struct program program = {turn, deadline, on_signal};
 	struct announcement announcement = {.common = settings->common,
 		.command = options_command_words(&settings->common, count, operand, 1)};
+	int status;
 
 	if (!announcement.command)
 		usage_error("announce needs a command: -t TAG -- CMD...");
-	announcement.common.tags = settings->tags;
+	announcement.tag_file = tag_file_open(settings->tag_file, &settings->tags);
+	announcement.common.tags = announcement.tag_file ? tag_file_tags(announcement.tag_file) : settings->tags;
 	session_open(&announcement.session, &(struct session_options){.common = &announcement.common, .program = &program,
 		.self = &announcement});
-	return session_run(&announcement.session);
+	status = session_run(&announcement.session);
+	tag_file_close(announcement.tag_file);
+	return status;
 }

@@ -6,6 +6,7 @@
  */
 #include "cmd/mosaik-catalog/changes.h"
 
+#include "cmd/mosaik-catalog/filter.h"
 #include "core/base/check.h"
 
 static void put(struct changes *changes, enum catalog_event_kind kind, struct entry *entry)
@@ -15,13 +16,14 @@ static void put(struct changes *changes, enum catalog_event_kind kind, struct en
 }
 
 /* Goes backwards, so that a removal moves only entries that were already looked at. catalog: NULL if everybody left. */
-static void put_departures(struct changes *changes, const struct catalog *catalog)
+static void put_departures(struct changes *changes, const struct catalog *catalog, const struct catalog_settings *filter)
 {
 	for (size_t i = changes->seen.count; i-- > 0;) {
 		struct id peer = changes->seen.slot[i].key;
 		struct entry *before = changes->seen.slot[i].value;
+		const struct catalog_peer *listed = catalog ? catalog_find(catalog, &peer) : NULL;
 
-		if (catalog && catalog_find(catalog, &peer))
+		if (listed && filter_matches(filter, &listed->entry->card))
 			continue;
 		put(changes, PEER_DEPARTED, before);
 		id_table_remove(&changes->seen, &peer);
@@ -55,17 +57,18 @@ void changes_fini(struct changes *changes)
 	queue_fini(&changes->queue);
 }
 
-void changes_compare(struct changes *changes, const struct catalog *catalog)
+void changes_compare(struct changes *changes, const struct catalog *catalog, const struct catalog_settings *filter)
 {
 	ASSERT(!changes_waiting(changes));   /* so there is only ever one comparison to report */
-	put_departures(changes, catalog);
+	put_departures(changes, catalog, filter);
 	CATALOG_EACH (peer, catalog)
-		see(changes, peer->entry);
+		if (filter_matches(filter, &peer->entry->card))
+			see(changes, peer->entry);
 }
 
 void changes_all_gone(struct changes *changes)
 {
-	put_departures(changes, NULL);
+	put_departures(changes, NULL, NULL);
 }
 
 bool changes_waiting(const struct changes *changes)

@@ -4,12 +4,13 @@
 #ifndef CATALOG_CHANGES_H
 #define CATALOG_CHANGES_H
 
+#include "cmd/mosaik-catalog/settings.h"
 #include "core/base/queue.h"
 #include "node/node.h"
 
 struct peer_change {
 	enum catalog_event_kind kind;
-	struct entry *entry;           /* the newest one; for a peer that left, its last; whoever takes the change drops it */
+	struct entry *entry;           /* the newest one; for a peer that left, its last match; whoever takes the change drops it */
 };
 
 /* Starts as all zeros: nobody was there, and nothing happened. */
@@ -19,8 +20,11 @@ struct changes {
 };
 
 void changes_fini(struct changes *changes);
-/* Compares the catalog with the last one. Changes are in the order of ids; peers that left come first. */
-void changes_compare(struct changes *changes, const struct catalog *catalog);
+/*
+ * Compares the catalog with the last one. A peer that the filter rejects (filter.h) counts as absent. Changes are in the
+ * order of ids; peers that left come first.
+ */
+void changes_compare(struct changes *changes, const struct catalog *catalog, const struct catalog_settings *filter);
 void changes_all_gone(struct changes *changes);
 bool changes_waiting(const struct changes *changes);
 bool changes_next(struct changes *changes, struct peer_change *change);   /* false: all are taken */

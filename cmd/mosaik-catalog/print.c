@@ -11,9 +11,9 @@
 #include "core/base/memory.h"
 #include "core/base/table.h"
 #include "cmd/shared/client/view.h"
+#include "cmd/mosaik-catalog/filter.h"
 #include "cmd/mosaik-catalog/reachability.h"
 #include "client/survey/peer_name.h"
-#include "cmd/shared/options/group_name.h"
 #include "cmd/shared/stdio/listing.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/secret_output.h"
@@ -157,20 +157,9 @@ static void print_peer(struct listing *listing, const struct catalog_peer *peer,
 	listing_end_row(listing);
 }
 
-static bool set_matches(const struct id_set *set, const char *wanted)
-{
-	struct id id;
-
-	return !wanted || (id_from_text(wanted, &id) == OK && id_set_has(set, &id));
-}
-
 static bool peer_matches(const struct catalog_settings *settings, const struct peer_name *name, const struct card *card)
 {
-	for (size_t i = 0; i < settings->tags.count; i++)
-		if (!set_matches(&card->tags, settings->tags.text[i]))
-			return false;
-	return peer_name_matches(name, &card->peer, card->host) && set_matches(&card->streams, settings->stream) &&
-		(!settings->group || group_name_in(card, settings->group));
+	return peer_name_matches(name, &card->peer, card->host) && filter_matches(settings, card);
 }
 
 /* A catalog entry proves no name, so the certificates come from a connection to each peer. */

@@ -10,7 +10,8 @@
 
 struct catalog_settings {
 	struct common common;
-	struct texts tags;             /* `peers`: filters; `wait`: conditions; `announce`: what to advertise */
+	struct texts tags;             /* `peers`, `watch`: filters; `wait`: conditions; `announce`: what to advertise */
+	const char *tag_file;          /* announce */
 	const char *stream;
 	const char *group;
 	const char *consumers;         /* wait: of this stream, or STREAM=N */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/survey/tag_wait.h"
 #include "core/base/memory.h"
 #include "cmd/shared/client/isolation.h"
 #include "cmd/mosaik-catalog/consumers.h"
@@ -21,6 +22,9 @@ struct condition {
 	struct id id;
 	uint64_t wanted;
 	uint64_t found;
+	const char *whole;       /* "TAG=N", which may itself be a tag; NULL for any other condition */
+	struct id whole_id;
+	uint64_t whole_found;
 	struct consumers readers;  /* "consumer" */
 	bool is_open;            /* they are */
 };
@@ -53,12 +57,17 @@ static void add_text(struct catalog_waiting *waiting, const char *kind, const ch
 	struct condition *condition;
 
 	if (has_number && wanted == 0)      /* this would always be true */
-		usage_error("--%s: use --absent to wait for none; '0' is not a positive number", kind);
+		usage_error("--%s: use --absent to wait for none; '0' is not a positive number. If '%s' is a name, write '%s=1'",
+			kind, text, text);
 	add(waiting, kind, text, has_number ? wanted : 1);
 	condition = &waiting->condition[waiting->count - 1];
 	if (has_number)
 		condition->name[equals - text] = '\0';
 	condition->id = options_id(kind, condition->name);
+	if (has_number && kind[0] == 't') {
+		condition->whole = text;
+		condition->whole_id = options_id(kind, text);
+	}
 }
 
 static void add_all(struct catalog_waiting *waiting, const struct catalog_settings *settings)
@@ -99,29 +108,32 @@ static uint64_t count_readers(struct condition *condition, struct catalog_client
 	return consumers_peer_count(&condition->readers);
 }
 
-static bool is_present(struct condition *condition, struct catalog_client *guest)
+static void count_nodes(struct condition *condition, const struct catalog *catalog)
 {
-	const struct catalog *catalog = catalog_client_catalog(guest);
-
-	if (condition->kind[0] == 'c') {
-		condition->found = count_readers(condition, guest);
-		return condition->found >= condition->wanted;
-	}
-	condition->found = 0;
-	CATALOG_EACH (peer, catalog)
+	condition->found = condition->whole_found = 0;
+	CATALOG_EACH (peer, catalog) {
 		condition->found += counts(condition, &peer->entry->card);
-	return condition->found >= condition->wanted;
+		condition->whole_found += condition->whole && id_set_has(&peer->entry->card.tags, &condition->whole_id);
+	}
+}
+
+static bool holds(const struct catalog_waiting *waiting, const struct condition *condition)
+{
+	const struct tag_wait count = {condition->wanted, condition->found, condition->whole_found};
+
+	return waiting->for_absence ? tag_wait_is_absent(count) : tag_wait_is_present(count);
 }
 
 /* A node that did not answer may be a consumer, so it counts against an absence. */
 static bool is_met(const struct catalog_waiting *waiting, struct condition *condition, struct catalog_client *guest)
 {
-	bool present = is_present(condition, guest);
-
-	if (!waiting->for_absence)
-		return present;
-	condition->found += condition->is_open ? condition->readers.silent : 0;
-	return condition->found < condition->wanted;
+	if (condition->kind[0] == 'c') {
+		condition->found = count_readers(condition, guest);
+		condition->found += waiting->for_absence ? condition->readers.silent : 0;
+	} else {
+		count_nodes(condition, catalog_client_catalog(guest));
+	}
+	return holds(waiting, condition);
 }
 
 static bool are_met(struct catalog_waiting *waiting, struct catalog_client *guest)
@@ -138,10 +150,13 @@ static void tell_missing(const struct catalog_waiting *waiting, const char *netw
 	for (size_t i = 0; i < waiting->count; i++) {
 		const struct condition *condition = &waiting->condition[i];
 
+		if (waiting->for_absence && condition->whole_found > 0)
+			report("deadline", NULL, "tag '%s': still %llu in network '%s'", condition->whole,
+				(unsigned long long)condition->whole_found, network);
 		if (waiting->for_absence && condition->found >= condition->wanted)
 			report("deadline", NULL, "%s%s%s%s: still %llu in network '%s'", condition->kind, *condition->name ? " '" : "s",
 				condition->name, *condition->name ? "'" : "", (unsigned long long)condition->found, network);
-		if (!waiting->for_absence && condition->found < condition->wanted)
+		if (!waiting->for_absence && !holds(waiting, condition))
 			report("deadline", NULL, "%s%s%s%s: %llu of %llu in network '%s'", condition->kind, *condition->name ? " '" : "s",
 				condition->name, *condition->name ? "'" : "", (unsigned long long)condition->found,
 				(unsigned long long)condition->wanted, network);

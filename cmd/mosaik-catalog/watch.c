@@ -181,7 +181,7 @@ static void answered(struct watch *watch)
 	struct peer_change change;
 
 	watch->silent_since = MSEC_NEVER;
-	changes_compare(&watch->changes, catalog_client_catalog(guest));
+	changes_compare(&watch->changes, catalog_client_catalog(guest), watch->settings);
 	watch->is_lagging = guest->fetch.answers > 1 && now - watch->answered_at > LAG && changes_waiting(&watch->changes);
 	watch->answered_at = now;
 	if (guest->fetch.answers > 1)

@@ -84,3 +84,68 @@ load helper
 	run -126 mosaik-catalog announce -t x -- ./plain
 	run -64 mosaik-catalog announce -t x
 }
+
+has_tags() { [ "$(mosaik-catalog peers service -o tags | tr , '\n' | sort | xargs)" = "$1" ]; }
+
+@test "announce --tag-file: the tags follow the file, whether it is rewritten, replaced or emptied" {
+	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
+	ready mosaik-catalog watch -c 1 -o event,tags >first
+	local watcher=$pid
+	printf '\xef\xbb\xbf# state\r\nstarting' >tags
+	ready_before mosaik-catalog announce --name service --tag-file tags -t web -- tail -f /dev/null 2>err
+	status_of "$watcher"
+	grep -Ex $'peer-join\t(web,starting|starting,web)' first
+	printf 'ready\nweb\n' >tags
+	eventually has_tags "ready web"
+	echo port=8080 >new
+	mv new tags
+	eventually has_tags "port=8080 web"
+	: >tags
+	eventually has_tags web
+	[ ! -s err ]
+}
+
+@test "announce --tag-file: an unusable file is refused at the start, and later keeps the tags" {
+	run -78 mosaik-catalog announce --tag-file tags -- touch ran
+	[[ $output == *"error[config]: tag file 'tags': No such file"* ]]
+	mkfifo fifo
+	run -78 mosaik-catalog announce --tag-file fifo -- touch ran
+	truncate -s 2M large
+	run -78 mosaik-catalog announce --tag-file large -- touch ran
+	[[ $output == *"larger than 1 MiB" ]]
+	printf 'one\ntwo\tthree\n' >invalid
+	run -78 mosaik-catalog announce --tag-file invalid -- touch ran
+	[ ! -e ran ]
+
+	echo ready >tags
+	ready_before mosaik-catalog announce --name service --tag-file tags -- tail -f /dev/null 2>err
+	mv invalid tags
+	eventually grep "tag file 'tags': line 2: .*; the tags stay as they were" err
+	has_tags ready
+	rm tags
+	eventually grep "No such file" err
+	has_tags ready
+	echo draining >tags
+	eventually has_tags draining
+	[ "$(wc -l <err)" = 2 ]
+}
+
+@test "wait: a tag with a number blocks --absent, and satisfies a wait while no node has the bare tag" {
+	printf 'port=2\nshard=0\n' >tags
+	ready_before mosaik-catalog announce --tag-file tags -- tail -f /dev/null
+	mosaik-catalog wait -t port=2 -t shard=0=1 -W "$(scaled 20)"
+	times_out() { # MESSAGE ARGUMENT...
+		run -124 mosaik-catalog wait "${@:2}" -W 500ms
+		[[ $output == *"$1"* ]]
+	}
+	eventually times_out "tag 'port=2': still 1 " --absent -t port=2
+	run -64 mosaik-catalog wait -t shard=0
+	[[ $output == *"write 'shard=0=1'"* ]]
+
+	echo port >>tags
+	mosaik-catalog wait -t port -W "$(scaled 20)"
+	eventually times_out "tag 'port': 1 of 2 " -t port=2
+	eventually times_out "tag 'port=2': still 1 " --absent -t port=2
+	echo port >tags
+	mosaik-catalog wait --absent -t port=2 -W "$(scaled 20)"
+}

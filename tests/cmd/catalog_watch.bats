@@ -48,6 +48,36 @@ said() { grep -q "$1" events; }
 	[ "$(cat events)" = $'peer-join\tbootstrap' ]
 }
 
+@test "watch -t: a node joins when it has all the tags, and leaves when it loses one" {
+	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
+	watching -t web -t ready --initial -o event,host,tags
+	: >tags
+	ready_before mosaik-catalog announce --name one -t web --tag-file tags -- tail -f /dev/null
+	local service=$pid
+	ready_before mosaik-catalog announce --name other -t ready -- tail -f /dev/null
+	has_events() { [ "$(cut -f 1,2 events | grep -v ^lag | xargs)" = "$1" ]; }
+	echo ready >tags
+	eventually has_events "peer-join one"
+	echo blue >>tags
+	eventually has_events "peer-join one peer-update one"
+	echo draining >tags
+	eventually said "^peer-leave.*ready"
+	echo ready >tags
+	eventually has_events "peer-join one peer-update one peer-leave one peer-join one"
+	kill "$service"
+	eventually has_events "peer-join one peer-update one peer-leave one peer-join one peer-leave one"
+}
+
+@test "watch --stream and --group select the nodes that peers lists" {
+	ready mosaik-bootstrap --name daemon -b 127.0.0.1:0 --serve 'map conf' >/dev/null
+	ready mosaik-produce --name producer logs < <(exec tail -f /dev/null)
+	mosaik-catalog wait --stream logs --group conf -W "$(scaled 20)"
+	[ "$(mosaik-catalog watch --stream logs --initial -c 1 -o host)" = producer ]
+	[ "$(mosaik-catalog watch --group 'map conf' --initial -c 1 -o host)" = daemon ]
+	run -124 mosaik-catalog watch --stream logs --group conf --initial -c 1 -W 500ms -q
+	[ -z "$output" ]
+}
+
 @test "watch: a watcher is in nobody's catalog, and asks on one connection" {
 	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
 	watching

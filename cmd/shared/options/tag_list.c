@@ -1,0 +1,60 @@
+/*
+ * tag_list.c - see tag_list.h.
+ */
+#include "cmd/shared/options/tag_list.h"
+
+#include <stdio.h>
+
+#include "cmd/shared/formats/text_in.h"
+#include "core/base/text.h"
+#include "node/node.h"
+
+_Static_assert(ENTRY_NAME_MAX == 256 && NODE_LISTED_MAX == 1024, "the messages name these limits");
+
+/* Returns the problem, or NULL. */
+static const char *add_line(struct bytes line, struct word_list *tags)
+{
+	struct id id;
+
+	(void)text_skip(&line, TEXT_BOM); /* concatenated files have several */
+	line = text_trim(line, TEXT_SPACE);
+	if (line.size == 0 || line.data[0] == '#')
+		return NULL;
+	if (!text_is_printable(line))
+		return "a tag must be UTF-8 without tabs or other control characters";
+	if (line.size > ENTRY_NAME_MAX)
+		return "a tag has at most 256 bytes";
+	if ((size_t)tags->count + 1 >= NODE_LISTED_MAX)
+		return "a node can have at most 1023 tags";
+	words_add(tags, line);
+	if (id_from_text(tags->word[tags->count - 1], &id) != OK)
+		return "probably a mistyped id (an id has 64 hex digits, a hex name fewer than 32)";
+	return NULL;
+}
+
+bool tag_list_parse(struct bytes text, struct word_list *tags, char problem[TAG_LIST_PROBLEM_SIZE])
+{
+	struct text_in *input = text_in_new(TEXT_LINES, 2 * text.size + 1);
+	const char *reason = NULL;
+	struct bytes rest = {0};
+	unsigned number = 0;
+
+	text_in_put(input, text);
+	if (!text_in_end(input) || text_in_all(input, &rest) == TEXT_BAD) {
+		snprintf(problem, TAG_LIST_PROBLEM_SIZE, "the text is neither UTF-8 nor valid UTF-16; save the file as UTF-8");
+		text_in_free(input);
+		return false;
+	}
+	while (rest.size > 0 && !reason) {
+		struct bytes line = text_take(&rest, "\r\n");
+
+		if (rest.size > 0 && line.data[line.size] == '\r')
+			(void)text_skip(&rest, "\n");
+		number++;
+		reason = add_line(line, tags);
+	}
+	if (reason)
+		snprintf(problem, TAG_LIST_PROBLEM_SIZE, "line %u: %s", number, reason);
+	text_in_free(input);
+	return !reason;
+}

@@ -18,6 +18,7 @@
 #include "cmd/shared/options/options.h"
 #include "io/os/stdio.h"
 #include "stores/jobs/job_pool.h"
+#include "stores/jobs/send_ahead.h"
 
 #define PIPELINE_MAX 32          /* records that one persistent command has at a time */
 
@@ -37,19 +38,38 @@ struct runner {
 		struct command_slot slot;
 		struct runner_outcome record;
 		struct queue behind;     /* struct pipelined: the later records that its command has */
+		struct send_ahead pace;
+		size_t limit;            /* records that it may have, as of the last runner_reap */
 	} *of;
 	struct queue outcomes;       /* struct runner_outcome */
 	uint64_t started;
 	bool is_stopping;            /* runner_interrupt was called */
 	uint64_t interrupted;        /* number of the oldest command that was interrupted; UINT64_MAX: none */
 	size_t parallel;
-	size_t depth;                /* records that each slot may have */
+	size_t depth;                /* the maximum of each slot's limit */
+	size_t room;                 /* records that the slots can take within their limits */
 	size_t running;              /* records in all slots */
 	size_t rejected;             /* records that could not be an argument, since the last runner_reap */
 	struct runner_job job;       /* message NULL: none */
 	uint64_t at;                 /* position of the next record in the batch, counting those not picked */
 	struct buffer input;         /* of the command that is being started */
 };
+
+static size_t load_of(const struct started *started)
+{
+	return (started->number != 0) + started->behind.count - started->behind.first;
+}
+
+static void update_limits(struct runner *runner)
+{
+	msec now = runtime_now(runner->runtime);
+
+	runner->room = 0;
+	for (struct started *started = runner->of; started < runner->of + runner->parallel; started++) {
+		started->limit = send_ahead_limit(&started->pace, now, runner->depth);
+		runner->room += started->limit - u64_min(load_of(started), started->limit);
+	}
+}
 
 struct runner *runner_new(struct runtime *runtime, char *const *argv, const struct consume_settings *settings, struct acks *receipts)
 {
@@ -69,6 +89,7 @@ struct runner *runner_new(struct runtime *runtime, char *const *argv, const stru
 		runner->of[i].slot.persistent = persistent_command_new(runtime_loop(runtime), argv,
 			settings->style.protocol, MEMBER_LEASE_GRACE);
 	slot_update_clock(&runner->clock);
+	update_limits(runner);
 	return runner;
 }
 
@@ -203,6 +224,7 @@ static void finish(struct runner *runner, struct started *started, struct guardi
 	ended->failed += record->result == TASK_FAILED;
 	started->number = 0;
 	runner->running--;
+	send_ahead_count(&started->pace, runtime_now(runner->runtime));
 	*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof *record) = *record;
 	if (!queue_take(&started->behind, &next, sizeof next))
 		return;
@@ -224,23 +246,25 @@ struct runner_ended runner_reap(struct runner *runner)
 		while (started->number != 0 && slot_turn(&started->slot, lease_of(runner, &started->record), &end))
 			finish(runner, started, end, &ended);
 	}
+	update_limits(runner);
 	return ended;
 }
 
-static size_t load_of(const struct started *started)
-{
-	return (started->number != 0) + started->behind.count - started->behind.first;
-}
-
-/* Returns the slot with the fewest records, or NULL if all are full. */
+/* Returns the slot with the fewest records among those below their limits, or NULL if there is none. */
 static struct started *free_place(struct runner *runner)
 {
-	struct started *best = runner->of;
+	struct started *best = NULL;
+	size_t least = SIZE_MAX;
 
-	for (size_t i = 1; i < runner->parallel && best->number != 0; i++)
-		if (load_of(&runner->of[i]) < load_of(best))
-			best = &runner->of[i];
-	return load_of(best) < runner->depth ? best : NULL;
+	for (struct started *started = runner->of; started < runner->of + runner->parallel && least > 0; started++) {
+		size_t load = load_of(started);
+
+		if (load < least && load < started->limit) {
+			best = started;
+			least = load;
+		}
+	}
+	return best;
 }
 
 /*
@@ -347,10 +371,12 @@ static int start_next(struct runner *runner, struct started *place)
 	if (place->number != 0) {
 		*(struct pipelined *)queue_put(&place->behind, sizeof(struct pipelined)) = (struct pipelined){runner->started, outcome};
 		runner->running++;
+		runner->room--;
 	} else if (outcome.result == TASK_DONE) {
 		place->number = runner->started;
 		place->record = outcome;
 		runner->running++;
+		runner->room--;
 	} else {
 		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof outcome) = outcome;
 	}
@@ -388,7 +414,7 @@ bool runner_next_outcome(struct runner *runner, struct runner_outcome *outcome)
 
 size_t runner_room(const struct runner *runner)
 {
-	return runner->parallel * runner->depth - runner->running;
+	return runner->room;
 }
 
 void runner_interrupt(struct runner *runner, int signal_number)

@@ -16,6 +16,12 @@ offer() { # COUNT
 # Each job waits for the lock on descriptor 8.
 gated=(--arg -- sh -c 'echo $1 >>started; exec flock gate true' sh)
 pipelined=(--persistent -- sh -c 'while read -r _ id _ n; do echo $n >>started; flock gate true; echo ok $id; done')
+# Answers at once until it finds a further line waiting. It then writes its record to `held`, and waits for the lock.
+fast=(--persistent -- bash -c 'while read -r _ id _ n; do
+	echo $n >>started
+	if [ ! -e held ] && read -t 0; then echo $n >held; flock gate true; fi
+	echo ok $id
+done')
 printing=(--persistent -- sh -c 'while read -r _ id again n; do echo $n $again >>finished; echo ok $id; done')
 
 # Starts a member that runs record 1, and has prefetched 2 to 5.
@@ -23,6 +29,14 @@ hold_five() { # OPTION...
 	exec 8>gate && flock 8
 	background "${member[@]}" --prefetch 4 "$@" "${gated[@]}" 2>err 8>&-
 	eventually has_lines 1 started
+}
+
+# Starts a member whose command runs record `held`, and has got at least the next one.
+hold_pipeline() { # OPTION...
+	exec 8>gate && flock 8
+	background "${member[@]}" --prefetch 50 "$@" "${fast[@]}" 2>err 8>&-
+	eventually has_lines 1 held
+	held=$(cat held)
 }
 
 @test "a member holds its prefetched records, and runs them in order" {
@@ -55,28 +69,56 @@ hold_five() { # OPTION...
 	has_lines 1 started
 }
 
-@test "--drain finishes the records that a persistent command has, and returns the others" {
+@test "--drain starts no further job of a slow persistent command" {
 	offer 40
 	gated=("${pipelined[@]}")
 	hold_five --prefetch 39 --drain 1h
 	kill "$pid"
-	"${member[@]}" -c 8 "${printing[@]}"
+	"${member[@]}" -c 39 "${printing[@]}"
 	flock -u 8
-	status_of "$pid"
-	seq 32 | cmp - started
-	seq -f '%g 0' 33 40 | cmp - finished
-}
-
-@test "a stop marks the records that a persistent command has, and uses no attempt" {
-	offer 5
-	gated=("${pipelined[@]}")
-	hold_five
-	kill "$pid"
 	status_of "$pid"
 	[ "$exit_status" -eq 143 ]
 	has_lines 1 started
-	"${member[@]}" -c 5 "${printing[@]}"
-	seq -f '%g 1' 5 | cmp - finished
+	seq -f '%g 0' 2 40 | cmp - finished
+}
+
+@test "--for starts no further job of a slow persistent command" {
+	offer 20
+	gated=("${pipelined[@]}")
+	hold_five --prefetch 19 --for "$(scaled 3)"
+	"${member[@]}" -c 19 "${printing[@]}"
+	flock -u 8
+	status_of "$pid"
+	[ "$exit_status" -eq 0 ]
+	has_lines 1 started
+	seq -f '%g 0' 2 20 | cmp - finished
+}
+
+@test "--drain finishes the records that a fast persistent command has, and returns the others" {
+	offer 1000
+	hold_pipeline --drain 1h
+	kill "$pid"
+	eventually grep -q 'stopping after' err
+	flock -u 8
+	status_of "$pid"
+	last=$(tail -n 1 started)
+	((last > held && last < held + 32))
+	seq "$last" | cmp - started
+	"${member[@]}" -c $((1000 - last)) "${printing[@]}"
+	sort -n finished | cmp - <(seq -f '%g 0' $((last + 1)) 1000)
+}
+
+@test "a stop marks the records that a persistent command has, and uses no attempt" {
+	offer 1000
+	hold_pipeline
+	kill "$pid"
+	status_of "$pid"
+	[ "$exit_status" -eq 143 ]
+	has_lines "$held" started
+	"${member[@]}" -c $((1001 - held)) "${printing[@]}"
+	marked=$(grep -c ' 1$' finished)
+	((marked >= 2 && marked <= 32))
+	sort -n finished | cmp - <(seq -f '%g 1' "$held" $((held + marked - 1)) && seq -f '%g 0' $((held + marked)) 1000)
 }
 
 @test "a persistent command that reads ahead and exits between two records fails none, and repeats none" {

@@ -3,14 +3,17 @@
  */
 #include "cmd/shared/stdio/hook.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "core/base/backoff.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "cmd/shared/stdio/command.h"
 #include "cmd/shared/options/options.h"
+#include "io/os/stdio.h"
 
 #define VARIABLES_MAX 8
 #define PENDING_MAX (1u << 20)   /* bytes of input at which a burst accepts no more events */
@@ -34,6 +37,8 @@ struct hook {
 	struct child *child;       /* NULL: not running */
 	uint64_t tries;            /* retries so far for the current events */
 	msec retry_at;             /* when the next retry is due */
+	struct reader_watch *reader;
+	bool has_lost_reader;
 	bool is_stopped;
 	int failure;
 };
@@ -56,6 +61,14 @@ void hook_check(char *const *argv, uint64_t retries, msec settle)
 		usage_error("--settle cannot be inf: CMD would never run");
 }
 
+static void on_reader_gone(void *self)
+{
+	struct hook *hook = self;
+
+	hook->has_lost_reader = true;
+	runtime_again(hook->options.runtime);
+}
+
 struct hook *hook_new(const struct hook_options *options)
 {
 	struct hook *hook = memory_new(sizeof *hook);
@@ -65,6 +78,7 @@ struct hook *hook_new(const struct hook_options *options)
 		count++;
 	ASSERT(count <= VARIABLES_MAX);
 	*hook = (struct hook){.options = *options};
+	hook->reader = reader_watch_open(runtime_loop(options->runtime), STDOUT_FILENO, on_reader_gone, hook);
 	return hook;
 }
 
@@ -76,6 +90,7 @@ void hook_free(struct hook *hook)
 		child_stop(hook->child, STOP_WITHIN);
 		child_free(hook->child);
 	}
+	reader_watch_close(hook->reader);
 	clear_run(&hook->pending);
 	clear_run(&hook->current);
 	memory_free(hook);
@@ -146,6 +161,10 @@ static bool reap(struct hook *hook, msec now, int *status)
 		return true;
 	child_free(hook->child);
 	hook->child = NULL;
+	if (ended != 0 && !hook->is_stopped && stdio_has_lost_reader()) {
+		*status = 128 + SIGPIPE;
+		return false;
+	}
 	if (ended != 0 && !hook->is_stopped && !on_failure(hook, now, ended)) {
 		*status = ended;
 		return false;
@@ -171,10 +190,19 @@ msec hook_due(const struct hook *hook)
 
 bool hook_turn(struct hook *hook, msec now, int *status)
 {
+	bool was_running = hook->child != NULL;
 	struct bytes input;
 
 	if (!reap(hook, now, status))
 		return false;
+	if (hook->has_lost_reader && was_running && hook_is_idle(hook)) {
+		runtime_again(hook->options.runtime); /* if that was the last run of -c, the caller now ends normally */
+		return true;
+	}
+	if (hook->has_lost_reader && !hook->child) {
+		*status = 128 + SIGPIPE;
+		return false;
+	}
 	if (now < hook_due(hook))
 		return true;
 	if (hook->current.events == 0) {

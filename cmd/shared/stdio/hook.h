@@ -4,6 +4,8 @@
  *       hook_add --> pending --(no new event for --settle)--> CMD runs --> idle
  *                                                              ^   | failed
  *                                                              +---+ backoff, up to --retry times
+ *
+ * When the reader of stdout exits, a running CMD finishes, and no other starts.
  */
 #ifndef CMD_HOOK_H
 #define CMD_HOOK_H
@@ -36,8 +38,8 @@ bool hook_has_room(const struct hook *hook);
  * the input of all of them and the variables of the last; MOSAIK_EVENTS is their number. */
 void hook_add(struct hook *hook, msec now, struct bytes input);
 
-/* Call it once per turn. Returns false if the program must exit: *status is 125 to 127 if CMD could not be started, or CMD's
- * exit status if the retries are exhausted. */
+/* Call it once per turn. Returns false if the program must exit: *status is 125 to 127 if CMD could not be started, CMD's
+ * exit status if the retries are exhausted, or 128 + SIGPIPE if the reader of the output has exited. */
 bool hook_turn(struct hook *hook, msec now, int *status);
 msec hook_due(const struct hook *hook);          /* MSEC_NEVER: not before the next event or the exit of CMD */
 bool hook_is_idle(const struct hook *hook);      /* CMD has run for everything that was added */

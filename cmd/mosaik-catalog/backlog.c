@@ -16,7 +16,7 @@ struct backlog_query {
 	struct network_view view;
 };
 
-enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED, LOST, BLOCKED };
+enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED, LOST, BLOCKED, BACKLOG };
 
 static const struct column columns[] = {
 	{"stream", COLUMN_NAME},
@@ -32,6 +32,7 @@ static const struct column columns[] = {
 	{"failed", COLUMN_NUMBER},
 	{"lost", COLUMN_EXTRA_NUMBER},
 	{"blocked", COLUMN_EXTRA_NUMBER},
+	{"backlog", COLUMN_DETAIL_NUMBER},
 	{.name = NULL},
 };
 
@@ -74,6 +75,7 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 		listing_number(listing, MEMBERS, row->members);
 		listing_number(listing, OFFSET, row->offset);
 		listing_number(listing, RECORDS, row->records);
+		listing_number(listing, BACKLOG, row->records);
 		listing_number(listing, BYTES, row->bytes);
 		listing_real(listing, OLDEST, (double)row->oldest_age / 1000);
 		listing_number(listing, IN_FLIGHT, row->in_flight);

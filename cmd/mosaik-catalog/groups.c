@@ -5,7 +5,7 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
-enum { NAME, ID, PEERS, HEALTH, VOTERS, UP, SURVIVES, VERSION, ENTRIES, LEADER };
+enum { NAME, ID, PEERS, HEALTH, VOTERS, UP, SURVIVES, VERSION, ENTRIES, LEADER, LEADER_ID, STORE, KIND };
 
 static const struct column columns[] = {
 	{"name", COLUMN_NAME},
@@ -18,6 +18,9 @@ static const struct column columns[] = {
 	{"version", COLUMN_EXTRA_NUMBER},
 	{"entries", COLUMN_EXTRA_NUMBER},
 	{"leader", COLUMN_EXTRA_ID},
+	{"leader_id", COLUMN_DETAIL_ID},
+	{"store", COLUMN_DETAIL_TEXT},
+	{"kind", COLUMN_DETAIL_TEXT},
 	{.name = NULL},
 };
 
@@ -32,8 +35,10 @@ static void print_health(struct listing *listing, const struct report_group *rep
 	listing_number(listing, VERSION, status->position);
 	if (report->entries != UINT64_MAX)
 		listing_number(listing, ENTRIES, report->entries);
-	if (!id_is_zero(&status->leader))
+	if (!id_is_zero(&status->leader)) {
 		listing_id(listing, LEADER, &status->leader);
+		listing_id(listing, LEADER_ID, &status->leader);
+	}
 }
 
 static int print(struct listing *listing, const struct id_table *groups)
@@ -46,6 +51,9 @@ static int print(struct listing *listing, const struct id_table *groups)
 		listing_name(listing, NAME, &store->id, bytes_of_text(store->listed ? store->listed : ""));
 		listing_id(listing, ID, &store->id);
 		listing_number(listing, PEERS, store->listed_replicas);
+		listing_name(listing, STORE, &store->id, overview_store_name(store).name);
+		if (store->listed)
+			listing_text(listing, KIND, overview_store_name(store).kind);
 		if (overview_freshest(store, &group))
 			print_health(listing, &group);
 		listing_end_row(listing);
@@ -63,7 +71,7 @@ int groups_run(const struct catalog_settings *settings, int count, char **operan
 
 	(void)count;
 	(void)operand;
-	for (size_t column = HEALTH; column <= LEADER; column++)
+	for (size_t column = HEALTH; column <= LEADER_ID; column++)
 		needs_health |= listing_shows(listing, column);
 	subcommand_connect(&guest);
 	view = view_open(&guest, REPORT_OF_GROUPS);

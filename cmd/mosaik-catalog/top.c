@@ -1,5 +1,6 @@
 /*
  * top.c - a live view of all nodes, stores and streams. Polls every node once a second and shows counters as rates. `q` quits.
+ * With -j, each round is one JSON object.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,10 +10,13 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "cmd/shared/client/findings.h"
 #include "cmd/shared/client/troubles.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
+#include "cmd/shared/formats/columns.h"
+#include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/options/printed.h"
 
 #define POLL_EVERY 1000     /* msec between polls of the nodes */
@@ -114,17 +118,26 @@ static void put_rate(struct listing *listing, size_t column, const struct top *t
 
 typedef void put_row(const struct top *top, struct listing *listing, size_t n);
 
-static void draw_table(const struct top *top, FILE *file, size_t rows, const struct column *columns, put_row *put)
+/* Frees the listing. */
+static void fill(const struct top *top, struct listing *listing, size_t rows, put_row *put)
 {
-	const char *unknown = NULL;
-	struct listing *listing = listing_new(file, LISTING_TABLE, columns, NULL, &unknown);
-
 	for (size_t n = 0; n < rows; n++) {
 		put(top, listing, n);
 		listing_end_row(listing);
 	}
 	(void)!listing_finish(listing, &rows); /* cannot fail: writes to memory */
 	listing_free(listing);
+}
+
+static void draw_table(const struct top *top, FILE *file, size_t rows, const struct column *columns, put_row *put)
+{
+	fill(top, listing_new(file, LISTING_TABLE, columns, NULL), rows, put);
+}
+
+static void put_host(struct listing *listing, size_t column, const struct top *top, const struct id *id)
+{
+	if (host_of(top, id)[0])
+		listing_text(listing, column, bytes_of_text(host_of(top, id)));
 }
 
 static const struct column node_columns[] = {
@@ -143,7 +156,7 @@ static void put_node(const struct top *top, struct listing *listing, size_t n)
 	const struct report_node *node = top->now.nodes.slot[n].value, *before = id_table_get(&top->before.nodes, id);
 
 	listing_id(listing, 0, id);
-	listing_text(listing, 1, bytes_of_text(host_of(top, id)));
+	put_host(listing, 1, top, id);
 	listing_number(listing, 2, (uint64_t)node->uptime / 1000);
 	listing_number(listing, 3, node->neighbours);
 	if (before) {
@@ -161,6 +174,9 @@ static const struct column group_columns[] = {
 	{"entries", COLUMN_NUMBER},
 	{"writes/s", COLUMN_NUMBER},
 	{"leader", COLUMN_TEXT},
+	{"leader_id", COLUMN_DETAIL_ID},
+	{"kind", COLUMN_DETAIL_TEXT},
+	{"id", COLUMN_DETAIL_ID},
 	{.name = NULL},
 };
 
@@ -169,8 +185,12 @@ static void put_group(const struct top *top, struct listing *listing, size_t n)
 	const struct id *id = &top->now.groups.slot[n].key;
 	const struct report_group *group = top->now.groups.slot[n].value, *before = id_table_get(&top->before.groups, id);
 	const struct group_status *status = &group->status;
+	const struct overview_store *store = id_table_get(&top->view.overview.stores, id);
 
-	listing_name(listing, 0, id, print_name_of(catalog_client_catalog(&top->guest), id));
+	/* The table has no column for the kind, so it shows the full name. */
+	listing_name(listing, 0, id,
+		top->guest.common.json ? overview_store_name(store).name
+				       : print_name_of(catalog_client_catalog(&top->guest), id));
 	listing_text(listing, 1, bytes_of_text(health_word(status->health.level)));
 	listing_number(listing, 2, status->voters);
 	listing_number(listing, 3, status->voters_up);
@@ -179,7 +199,12 @@ static void put_group(const struct top *top, struct listing *listing, size_t n)
 		listing_number(listing, 5, group->entries);
 	if (before)
 		put_rate(listing, 6, top, status->position, before->status.position);
-	listing_text(listing, 7, bytes_of_text(host_of(top, &status->leader)));
+	put_host(listing, 7, top, &status->leader);
+	if (!id_is_zero(&status->leader))
+		listing_id(listing, 8, &status->leader);
+	if (store->listed)
+		listing_text(listing, 9, overview_store_name(store).kind);
+	listing_id(listing, 10, id);
 }
 
 static const struct column stream_columns[] = {
@@ -220,7 +245,8 @@ static void put_backlog(const struct top *top, struct listing *listing, size_t n
 	const struct backlog_row *row = &top->view.overview.backlogs.row[n];
 
 	listing_name(listing, 0, &row->stream, bytes_of_text(row->name));
-	listing_name(listing, 1, &row->group, bytes_of_text(backlogs_group_name(row)));
+	if (!id_is_zero(&row->group))
+		listing_name(listing, 1, &row->group, bytes_of_text(row->label));
 	listing_figure(listing, 2, row->members);
 	listing_figure(listing, 3, row->records);
 	listing_figure(listing, 4, backlogs_oldest_seconds(row));
@@ -294,6 +320,55 @@ static int draw(const struct top *top)
 	return printed(EXIT_YES);
 }
 
+/* ---- JSON ---- */
+
+struct top_members {
+	struct column column[COLUMNS_MAX + 1];
+	char name[COLUMNS_MAX][32];
+};
+
+/* A column NAME/s becomes the member NAME_per_s, which needs no quotes in jq or JavaScript. */
+static const struct column *rename_rates(const struct column *columns, struct top_members *out)
+{
+	*out = (struct top_members){0};
+	for (size_t i = 0; columns[i].name; i++) {
+		size_t size = strcspn(columns[i].name, "/");
+
+		snprintf(out->name[i], sizeof out->name[i], "%.*s%s", (int)size, columns[i].name,
+			columns[i].name[size] ? "_per_s" : "");
+		out->column[i] = (struct column){out->name[i], columns[i].kind};
+	}
+	return out->column;
+}
+
+static int print_json(const struct top *top)
+{
+	const struct {
+		const char *name;
+		const struct column *columns;
+		size_t rows;
+		put_row *put;
+	} arrays[] = {
+		{"stores", group_columns, top->now.groups.count, put_group},
+		{"streams", stream_columns, top->now.streams.count, put_stream},
+		{"backlogs", backlog_columns, top->view.overview.backlogs.count, put_backlog},
+		{"nodes", node_columns, top->now.nodes.count, put_node},
+	};
+	struct top_members members;
+	struct buffer out = {0};
+
+	json_put_open(&out, NULL, '{');
+	json_put_text(&out, "network", top->guest.common.network_text);
+	findings_put_json(&top->view.overview, &out);
+	for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++)
+		fill(top, listing_new_array(&out, arrays[i].name, rename_rates(arrays[i].columns, &members)), arrays[i].rows,
+			arrays[i].put);
+	json_put_close(&out, "}\n");
+	fwrite(out.data, 1, out.size, stdout);
+	buffer_fini(&out);
+	return printed(EXIT_YES);
+}
+
 /* ---- the terminal ---- */
 
 /* Disables line buffering and echo. Ctrl-C and Ctrl-Z still send their signals. */
@@ -344,13 +419,13 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 	(void)operand;
 	subcommand_connect(&top.guest);
 	top.view = view_open(&top.guest, OVERVIEW_PARTS | REPORT_OF_STREAMS);
-	if (settings->count == 0)
+	if (settings->count == 0 && !settings->common.json)
 		enter_raw_mode(&top);
 	do {
 		msec next = catalog_client_now(&top.guest) + POLL_EVERY;
 
 		take_sample(&top);
-		status = draw(&top);
+		status = settings->common.json ? print_json(&top) : draw(&top);
 		shown++;
 		if (status != EXIT_YES || (settings->count > 0 && shown >= settings->count) || !pause_until(&top, next))
 			break;

@@ -57,8 +57,8 @@ static void add_text(struct catalog_waiting *waiting, const char *kind, const ch
 	struct condition *condition;
 
 	if (has_number && wanted == 0)      /* this would always be true */
-		usage_error("--%s: use --absent to wait for none; '0' is not a positive number. If '%s' is a name, write '%s=1'",
-			kind, text, text);
+		usage_error("--%s: use --absent to wait for none, or write '%s=1' for that name; '0' is not a positive number",
+			kind, text);
 	add(waiting, kind, text, has_number ? wanted : 1);
 	condition = &waiting->condition[waiting->count - 1];
 	if (has_number)

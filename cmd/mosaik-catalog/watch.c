@@ -66,13 +66,11 @@ static const char *kind_name(enum catalog_event_kind kind)
 /* Returns the line of an event; one without an entry is a lag. Release it with free(). */
 static char *render(const struct peer_change *change, enum listing_form form, const char *wanted)
 {
-	const char *unknown = NULL;
 	char *line = NULL;
 	size_t size = 0, rows;
 	FILE *file = open_memstream(&line, &size);
-	struct listing *listing = listing_new(file, form, columns, wanted, &unknown);
+	struct listing *listing = listing_new(file, form, columns, wanted);
 
-	ASSERT(listing);   /* watch_run has checked -o */
 	listing_text(listing, EVENT_KIND, bytes_of_text(change->entry ? kind_name(change->kind) : "lag"));
 	if (change->entry) {
 		listing_id(listing, EVENT_ID, &change->entry->card.peer);

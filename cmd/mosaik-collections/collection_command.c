@@ -83,7 +83,8 @@ struct words {
 /* Refuses options that contradict each other, or that the verb cannot follow, before anybody is asked. */
 static void check_options(enum collection_kind kind, const struct verb *verb, struct collection_settings *settings)
 {
-	const char *wanted = settings->common.columns, *unknown = NULL;
+	const char *wanted = settings->common.columns;
+	char problem[COLUMNS_PROBLEM_SIZE];
 	bool watches = verb->action == VERB_DO_WATCH;
 
 	if (settings->absent && settings->from)
@@ -96,8 +97,8 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 		usage_error("--expect: a store can be bootstrapped with at most 9 replicas");
 	if (!wanted || verb->action == VERB_DO_STATUS || verb->action == VERB_DO_MEMBERS)
 		return;
-	if (!(watches ? change_columns_read : verb_columns_read)(kind, wanted, &settings->columns, &unknown))
-		usage_error("there is no column '%.*s'", (int)strcspn(unknown, ","), unknown);
+	if (!(watches ? change_columns_read : verb_columns_read)(kind, wanted, &settings->columns, problem))
+		usage_error("%s", problem);
 	if (strcmp(verb->row.name, "keys") == 0 && (settings->columns.count > 1 || settings->columns.one[0] != COLUMN_OF_KEY))
 		usage_error("-o: 'keys' prints only the column 'key'; use 'ls' for other columns");
 	if (!columns_has(&settings->columns, watches ? CHANGE_REVISION : COLUMN_OF_REVISION))

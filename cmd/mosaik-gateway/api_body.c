@@ -136,7 +136,10 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 		value->number = 1;
 		return text_is(value->json, "true");
 	case SYNTAX_NUMBER:
-		if (type_from_text(TYPE_U64, value->json, scratch) != OK)
+		/* Large numbers may be quoted. No digit needs an escape. */
+		if (rest.data[0] == '"')
+			rest = bytes_of(rest.data + 1, rest.size - 2);
+		if (type_from_text(TYPE_U64, rest, scratch) != OK)
 			return false;
 		value->number = type_get_u64(scratch->data);
 		break;

@@ -15,7 +15,7 @@
 
 /* The members of responses by their type. All others are whole numbers. */
 #define DATA_MEMBERS "priority key value evicted host data"
-#define TEXT_MEMBERS "op lease cursor error detail applied"
+#define TEXT_MEMBERS "op lease cursor error detail applied mark_str"
 #define FLAG_MEMBERS "omitted last"
 #define NULLABLE_MEMBERS "ttl_ms status failed_at"
 
@@ -31,9 +31,9 @@ static const struct api_object {
 	[API_GIVES_PUSH] = {"Pushed", "", "key evicted"},
 	[API_GIVES_CLAIM] = {"Claim", LEASE " try", "priority key value"},
 	[API_GIVES_LEASE] = {"Lease", LEASE, ""},
-	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark"},
+	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark mark_str"},
 	[API_GIVES_INFO] = {"StreamInfo", "first next run run_first", ""},
-	[API_GIVES_MARK] = {"Mark", "mark", ""},
+	[API_GIVES_MARK] = {"Mark", "mark mark_str", ""},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
 	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at"},
 	[API_GIVES_RECORDS] = {"StreamRecord", "run produced seq", "data"},
@@ -41,7 +41,7 @@ static const struct api_object {
 
 static const struct api_object others[] = {
 	{"Problem", "status error detail", "applied found"},
-	{"Found", "", ENTRY " op omitted offset added next number skipped mark"},
+	{"Found", "", ENTRY " op omitted offset added next number skipped mark mark_str"},
 	{"Step", "op", "key value revision"},
 };
 
@@ -126,6 +126,19 @@ static void put_bounded(const struct api_rule *rule, struct buffer *out)
 	json_put_close(out, "}");
 }
 
+/* For a number that a double may round. */
+static void put_number_or_digits(const struct api_rule *rule, struct buffer *out)
+{
+	json_put_open(out, rule->name, '{');
+	json_put_open(out, "oneOf", '[');
+	open_schema(NULL, "integer", out);
+	json_put_number(out, "minimum", rule->least);
+	json_put_close(out, "}");
+	open_schema(NULL, "string", out);
+	json_put_text(out, "pattern", "^[0-9]+$");
+	json_put_close(out, "}]}");
+}
+
 static void put_operand(enum api_member member, struct buffer *out)
 {
 	const struct api_rule *rule = api_body_rule(member);
@@ -134,6 +147,8 @@ static void put_operand(enum api_member member, struct buffer *out)
 		put_data(rule->name, rule->syntax == SYNTAX_DATA_ARRAY, out);
 	else if (member == API_STEPS)
 		put_list(rule->name, "Step", out);
+	else if (member == API_AFTER_MARK)
+		put_number_or_digits(rule, out);
 	else if (rule->syntax == SYNTAX_ARRAY)
 		put_typed(rule->name, "integer", true, out);
 	else if (rule->syntax == SYNTAX_TEXT || rule->syntax == SYNTAX_FLAG)

@@ -170,6 +170,7 @@ static void finish_numbered(struct task *task, const struct append_task *state, 
 	json_put_number(&task->output, "next", next);
 	json_put_number(&task->output, "skipped", state->skipped.count);
 	json_put_number(&task->output, "mark", state->mark);
+	json_put_digits(&task->output, "mark_str", state->mark);
 	json_put_close(&task->output, "}\n");
 	task_finish(task);
 }

@@ -26,8 +26,11 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		task_fail(task, ERROR_MALFORMED);
 		return;
 	}
+	uint64_t mark = stream_marks_take(&marks).number;
+
 	json_put_open(&task->output, NULL, '{');
-	json_put_number(&task->output, "mark", stream_marks_take(&marks).number);
+	json_put_number(&task->output, "mark", mark);
+	json_put_digits(&task->output, "mark_str", mark);
 	json_put_close(&task->output, "}\n");
 	task_finish(task);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "cmd/shared/client/findings.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/stdio/listing.h"
 
@@ -168,7 +169,7 @@ static void put_stores(const struct screen *screen, struct listing *listing)
 
 /* ---- backlogs ---- */
 
-enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND, BLOCKED };
+enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND, BLOCKED, BACKLOG };
 
 static const struct column backlog_columns[] = {
 	{"stream", COLUMN_NAME},
@@ -180,6 +181,7 @@ static const struct column backlog_columns[] = {
 	{"lost", COLUMN_NUMBER},
 	{"kind", COLUMN_TEXT},
 	{"blocked", COLUMN_NUMBER},
+	{"backlog", COLUMN_DETAIL_NUMBER},
 	{.name = NULL},
 };
 
@@ -190,6 +192,7 @@ static void put_backlog(struct listing *listing, const struct backlog_row *row)
 		listing_name(listing, GROUP, &row->group, bytes_of_text(row->label));
 	listing_figure(listing, MEMBERS, row->members);
 	listing_figure(listing, RECORDS, row->records);
+	listing_figure(listing, BACKLOG, row->records);
 	listing_figure(listing, OLDEST, backlogs_oldest_seconds(row));
 	listing_figure(listing, FAILED, row->failed);
 	listing_figure(listing, LOST, row->lost);
@@ -285,60 +288,13 @@ static void put_access(const struct screen *screen, struct listing *listing)
 	}
 }
 
-/* ---- problems ---- */
-
-enum { PROBLEM, SEVERITY, TEXT, ADVICE };
-
-static const struct column problem_columns[] = {
-	{"problem", COLUMN_TEXT},
-	{"severity", COLUMN_TEXT},
-	{"text", COLUMN_TEXT},
-	{"advice", COLUMN_TEXT},
-	{.name = NULL},
-};
-
-static void put_problems(const struct screen *screen, struct listing *listing)
-{
-	for (size_t i = 0; i < screen->overview->problems; i++) {
-		const struct overview_problem *problem = &screen->overview->problem[i];
-
-		put_text(listing, PROBLEM, problem->word);
-		put_text(listing, SEVERITY, overview_verdict_word(problem->verdict));
-		put_text(listing, TEXT, problem->text);
-		put_text(listing, ADVICE, problem->advice);
-		listing_end_row(listing);
-	}
-}
-
-enum { NOTE, NOTE_TEXT, NOTE_ADVICE };
-
-static const struct column note_columns[] = {
-	{"note", COLUMN_TEXT},
-	{"text", COLUMN_TEXT},
-	{"advice", COLUMN_TEXT},
-	{.name = NULL},
-};
-
-static void put_notes(const struct screen *screen, struct listing *listing)
-{
-	for (size_t i = 0; i < screen->overview->notes; i++) {
-		put_text(listing, NOTE, screen->overview->note[i].word);
-		put_text(listing, NOTE_TEXT, screen->overview->note[i].text);
-		put_text(listing, NOTE_ADVICE, screen->overview->note[i].advice);
-		listing_end_row(listing);
-	}
-}
-
 /* ---- the whole ---- */
 
 typedef void put_rows(const struct screen *screen, struct listing *listing);
 
-/* Returns the number of rows. shown: the names of the columns; NULL: all. */
-static size_t print_rows(const struct screen *screen, FILE *file, const struct column *columns, const char *shown,
-	put_rows *put)
+/* Frees the listing, and returns the number of rows. */
+static size_t fill(const struct screen *screen, struct listing *listing, put_rows *put)
 {
-	const char *unknown = NULL;
-	struct listing *listing = listing_new(file, screen->is_json ? LISTING_JSON : LISTING_TABLE, columns, shown, &unknown);
 	size_t rows = 0;
 
 	put(screen, listing);
@@ -347,20 +303,16 @@ static size_t print_rows(const struct screen *screen, FILE *file, const struct c
 	return rows;
 }
 
+/* shown: the names of the columns; NULL: all. */
+static size_t print_rows(const struct screen *screen, const struct column *columns, const char *shown, put_rows *put)
+{
+	return fill(screen, listing_new(stdout, LISTING_TABLE, columns, shown), put);
+}
+
 static void put_array(const struct screen *screen, const char *name, const struct column *columns, put_rows *put,
 	struct buffer *out)
 {
-	char *lines = NULL;
-	size_t size = 0;
-	FILE *file = open_memstream(&lines, &size);
-
-	(void)print_rows(screen, file, columns, NULL, put);
-	fclose(file);
-	json_put_open(out, name, '[');
-	for (size_t at = 0; at < size; at += strcspn(lines + at, "\n") + 1)
-		json_put_raw(out, NULL, bytes_of(lines + at, strcspn(lines + at, "\n")));
-	json_put_close(out, "]");
-	free(lines);
+	(void)fill(screen, listing_new_array(out, name, columns), put);
 }
 
 static void print_json(const struct screen *screen)
@@ -369,8 +321,7 @@ static void print_json(const struct screen *screen)
 
 	json_put_open(&out, NULL, '{');
 	json_put_text(&out, "status", overview_verdict_word(screen->overview->verdict));
-	put_array(screen, "problems", problem_columns, put_problems, &out);
-	put_array(screen, "notes", note_columns, put_notes, &out);
+	findings_put_json(screen->overview, &out);
 	put_array(screen, "nodes", node_columns, put_nodes, &out);
 	put_array(screen, "stores", store_columns, put_stores, &out);
 	put_array(screen, "consumer_groups", backlog_columns, put_groups, &out);
@@ -405,19 +356,18 @@ static void print_notes(const struct overview *overview)
 static void print_text(const struct screen *screen)
 {
 	const struct overview *overview = screen->overview;
-	size_t hidden = overview->nodes.count -
-		print_rows(screen, stdout, node_columns, "node,host,role,version,state", put_nodes);
+	size_t hidden = overview->nodes.count - print_rows(screen, node_columns, "node,host,role,version,state", put_nodes);
 
 	if (hidden > 0)
 		printf("%zu producers, consumers and other nodes are not shown; -j lists them\n", hidden);
 	putchar('\n');
-	if (print_rows(screen, stdout, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
+	if (print_rows(screen, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
 		putchar('\n');
-	if (print_rows(screen, stdout, backlog_columns, NULL, put_backlogs) > 0)
+	if (print_rows(screen, backlog_columns, NULL, put_backlogs) > 0)
 		putchar('\n');
-	if (print_rows(screen, stdout, absent_columns, NULL, put_absent) > 0)
+	if (print_rows(screen, absent_columns, NULL, put_absent) > 0)
 		putchar('\n');
-	if (print_rows(screen, stdout, access_columns, NULL, put_access) > 0)
+	if (print_rows(screen, access_columns, NULL, put_access) > 0)
 		putchar('\n');
 	if (overview->locks != OVERVIEW_UNKNOWN)
 		printf("locks held: %" PRIu64 "\n", overview->locks);

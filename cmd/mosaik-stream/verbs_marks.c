@@ -44,16 +44,22 @@ int verbs_mark(const struct stream_invocation *invocation)
 	struct stream_client client;
 	struct stream_marks marks;
 
-	if (connect_to_read(&client, invocation) && read_marks(&client, key, &marks))
-		printf(invocation->settings->common.json ? "{\"mark\":%" PRIu64 "}\n" : "%" PRIu64 "\n",
-			stream_marks_take(&marks).number);
+	if (connect_to_read(&client, invocation) && read_marks(&client, key, &marks)) {
+		uint64_t mark = stream_marks_take(&marks).number;
+
+		if (invocation->settings->common.json)
+			printf("{\"mark\":%" PRIu64 ",\"mark_str\":\"%" PRIu64 "\"}\n", mark, mark);
+		else
+			printf("%" PRIu64 "\n", mark);
+	}
 	return verbs_close(&client, NULL);
 }
 
 int verbs_marks(const struct stream_invocation *invocation)
 {
-	enum { PUBLISHER, MARK };
-	static const struct column columns[] = {{"publisher", COLUMN_TEXT}, {"mark", COLUMN_NUMBER}, {.name = NULL}};
+	enum { PUBLISHER, MARK, MARK_STR };
+	static const struct column columns[] = {{"publisher", COLUMN_TEXT}, {"mark", COLUMN_NUMBER},
+		{"mark_str", COLUMN_DETAIL_TEXT}, {.name = NULL}};
 	struct listing *listing = listing_open(&invocation->settings->common, columns);
 	struct stream_client client;
 	struct stream_marks marks;
@@ -65,6 +71,7 @@ int verbs_marks(const struct stream_invocation *invocation)
 
 		listing_text(listing, PUBLISHER, mark.name);
 		listing_number(listing, MARK, mark.number);
+		listing_digits(listing, MARK_STR, mark.number);
 		listing_end_row(listing);
 	}
 	return verbs_close(&client, listing);

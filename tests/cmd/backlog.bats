@@ -32,7 +32,8 @@ blocked_worker() {
 	eventually shows group,members,offset,records,in_flight "fast 1 8 2 1 slow 0 3 7 0"
 	mosaik-catalog backlog -j | jq -es 'all(.bytes > 0 and .oldest_s > 0 and .oldest_s < 600 and .failed == 0)'
 	[ "$(mosaik-catalog backlog -j | jq -r 'keys_unsorted | join(" ")' | uniq)" = \
-		"stream group producer host members offset records bytes oldest_s in_flight failed lost blocked" ]
+		"stream group producer host members offset records bytes oldest_s in_flight failed lost blocked backlog" ]
+	shows group,backlog "fast 2 slow 7"
 	[ "$(mosaik-catalog backlog | awk -F '\t' '{ print NF, $1, $3 }' | uniq)" = "11 jobs $(mosaik-catalog peers --stream jobs -o id)" ]
 	run -1 mosaik-catalog backlog other
 	[ -z "$output" ]
@@ -75,6 +76,8 @@ blocked_worker() {
 	mosaik-catalog top -c 1 >picture
 	grep -Ex 'stream +group +members +backlog +oldest_s +in_flight +failed +lost +kind' picture
 	grep -E '^jobs +workers +1 +20 ' picture
+	mosaik-catalog top -c 1 -j | jq -e '[.backlogs[] | [.stream, .group, .backlog]] == [["jobs", "workers", 20]] and
+		.streams == [{stream: "jobs", producers: 2, consumers: 2, records_per_s: null}]'
 	mosaik-catalog metrics >host
 	grep -Fx 'mosaik_backlog_records{stream="jobs",group="workers"} 20' host
 	grep -Fx 'mosaik_backlog_members{stream="jobs",group="workers"} 1' host

@@ -150,7 +150,7 @@ without_reader() {
 		"catalog explain stream s" "catalog graph" "catalog doctor" "group status g" "group members g" "access hosts ca"; do
 		read -r -a arguments <<<"$words"
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" -o "id,bogus" -w inf
-		[[ ${lines[0]} == *"error[usage]: there is no column '"* ]]
+		[[ ${lines[0]} == *"error[usage]: there is no column '"*"'; the columns are "[a-z]*", "* ]]
 	done
 	for words in "group status g" "group members g" "group leader g" "group propose g x" "group query g x" "group log g" "group join g" \
 		"group wait g --leader" "group lock g -- true" "map get m k" "map put m k v" "map watch m" "map wait m k" "map update m k -- cat" \
@@ -222,7 +222,7 @@ without_reader() {
 	for words in "key gen new --expires 1h" "key pub k --iss me" "tdx show k --expires 1h" "key pub k --aud you" "map clear m --prefix a" "map put m k v --absent" \
 		"map get m k --print-version" "map put m k v --prefix k" "pqueue get q k --desc" "map get m k --expect 3" "map dump m --initial" \
 		"set add s a -L" "pqueue ls q --prefix a" "pqueue min q --max" "vec ls v -c 3" "group log g --try" "group propose g x --strong" \
-		"group join g --follow" "group leader g -o id" "group wait g --leader --expect 2" "catalog watch -t x" "catalog peers --dot" \
+		"group join g --follow" "group leader g -o id" "group wait g --leader --expect 2" "catalog watch --tag-file k" "catalog peers --dot" \
 		"catalog tags --stream s" "catalog doctor --initial" "catalog wait --peers 1 -o id" "access init new --allow all" \
 		"access revoke ca h --force" "access enforce ca --serial 1"; do
 		read -r -a arguments <<<"$words"

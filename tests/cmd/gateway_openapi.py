@@ -169,7 +169,9 @@ def use_stream(call: Gateway) -> None:
     assert call("stream read", from_=4, wait=0.01) == []
     call("stream append", data='{"id":3}', as_="outbox", number_by="id", no_compress=True)
     call("stream append", 409, data='{"id":5}', as_="outbox", number_by="id", after_mark=4)
-    assert call("stream mark", as_="outbox") == {"mark": 3}
+    assert call("stream mark", as_="outbox") == {"mark": 3, "mark_str": "3"}
+    call("stream append", data='{"id":"9007199254740993"}', as_="outbox", number_by="id", after_mark="3")
+    assert call("stream mark", as_="outbox")["mark_str"] == "9007199254740993"
 
 
 def use_pool(call: Gateway) -> None:

@@ -34,10 +34,11 @@ odd_rows() { seq -f '{"id":%.0f}' 1 2 "$1"; }
 	relay --as other -m '{"id":2}'
 	has_rows 3 7 9223372036854775806 9223372036854775807 1 2
 	stream trim end
-	[ "$(stream mark outbox -j)" = '{"mark":9223372036854775807}' ]
+	[ "$(stream mark outbox -j)" = '{"mark":9223372036854775807,"mark_str":"9223372036854775807"}' ]
 	stream reset-mark other
 	run -1 stream reset-mark other
-	[ "$(stream marks -j)" = '{"publisher":"outbox","mark":9223372036854775807}' ]
+	[ "$(stream marks -j)" = '{"publisher":"outbox","mark":9223372036854775807,"mark_str":"9223372036854775807"}' ]
+	[ "$(stream marks)" = $'outbox\t9223372036854775807' ]
 	stream reset-mark outbox 3
 	rows 3 7 | relay
 	has_rows 7
@@ -169,15 +170,20 @@ type_recipe() {
 	rows 2 | relay
 	gateway g
 	append() { post "$1" stream/orders/append "$(rows "${@:4}" | jq -Rn "{as: \"outbox\", number_by: \"id\", records: [inputs]} + $2")" "$3"; }
-	append 200 {} '{"offset":1,"added":2,"next":3,"skipped":1,"mark":8}' 2 4 8
-	append 200 {} '{"added":0,"next":3,"skipped":2,"mark":8}' 4 8
+	append 200 {} '{"offset":1,"added":2,"next":3,"skipped":1,"mark":8,"mark_str":"8"}' 2 4 8
+	append 200 {} '{"added":0,"next":3,"skipped":2,"mark":8,"mark_str":"8"}' 4 8
 	append 400 {} '*"number"*record 3*' 9 11 10
 	append 409 '{after_mark: 9}' '*"mismatch"*"mark":8*' 10
 	for wrong in '{as: null}' '{as: ""}' '{number_by: null}' '{number_by: ""}' '{publisher: "p", number: 0, after: 0}'; do
 		append 400 "$wrong" '*"usage"*' 10
 	done
+	for wrong in '""' '"-1"' '"8.5"' '"9223372036854775808"'; do
+		append 400 "{after_mark: $wrong}" '*"usage"*' 10
+	done
+	append 409 '{after_mark: "9"}' '*"mismatch"*"mark_str":"8"*' 10
 	append 200 '{after_mark: 8}' '*' 9223372036854775807
-	post 200 stream/orders/mark '{"as":"outbox"}' '{"mark":9223372036854775807}'
+	append 200 '{after_mark: "9223372036854775807"}' '*"skipped":1,*' 10
+	post 200 stream/orders/mark '{"as":"outbox"}' '{"mark":9223372036854775807,"mark_str":"9223372036854775807"}'
 	has_rows 2 4 8 9223372036854775807
 }
 
@@ -193,7 +199,7 @@ type_recipe() {
 	has_mark 4
 	run -77 stream reset-mark outbox
 	gateway g
-	post 200 stream/orders/mark '{"as":"outbox"}' '{"mark":4}'
+	post 200 stream/orders/mark '{"as":"outbox"}' '{"mark":4,"mark_str":"4"}'
 	MOSAIK_HOST_FILE=read.host has_mark 4
 	MOSAIK_HOST_FILE=read.host run -77 relay -m '{"id":5}'
 	MOSAIK_HOST_FILE=serve.host stream reset-mark outbox

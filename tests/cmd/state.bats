@@ -14,6 +14,9 @@ says() {
 	mosaik-map wait conf --members 3 -W "$(scaled 10)"
 	mosaik-map put conf key 1
 	eventually says 0 $'3\t3\t1\tyes' mosaik-map status conf -o voters,voters_up,crashes_tolerated,online
+	eventually says 0 $'3\t1' mosaik-map status conf -o up,survives
+	mosaik-map status conf -j | jq -e '.leader_id == .leader and (.leader_id | length) == 64 and .up == .voters_up'
+	[ "$(mosaik-map members conf -j | jq -r .incarnation_str | sort)" = "$(mosaik-map members conf -o incarnation | sort)" ]
 	says 0 1 mosaik-map status conf -o committed
 	[ "$(mosaik-map members conf -j | jq -r .role | sort | xargs)" = "leader voter voter" ]
 	background mosaik-map members conf -f -o up >up
@@ -55,6 +58,8 @@ says() {
 	health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | .health + \" \" + (.$2 | tostring)"; }
 	eventually says 0 "good 1" health "map conf bytes:bytes" survives
 	says 0 "good 2" health "map conf bytes:bytes" entries
+	[ "$(mosaik-catalog groups -o kind,store | sort | xargs)" = "map conf vec log" ]
+	mosaik-catalog groups -o store,leader_id | grep -Fx $'log\t'"$(mosaik-vec status log -o leader)"
 	crash a
 	eventually says 0 "weak 0" health "map conf bytes:bytes" survives
 	crash b
@@ -84,4 +89,21 @@ says() {
 	mosaik-catalog top -c 2 >pictures
 	[ "$(grep -c 'map conf str:u64  good' pictures)" = 2 ]
 	printf q | timeout "$(scaled 10)" script -qc "mosaik-catalog top" /dev/null | grep -q 'map conf str:u64  good'
+}
+
+@test "top -j: one object for each refresh, with the names that status uses" {
+	ready mosaik-bootstrap -q --name one -b 127.0.0.1:0 --serve 'map conf -T str:u64 --lan' >token
+	mosaik-map put conf one 1 -w "$(scaled 20)"
+	local store='.stores[] | select(.store == "conf") | {store, kind, health, voters, up, survives, leader, leader_id, id}'
+	agrees() {
+		mosaik-catalog top -j -c 2 >objects && [ "$(wc -l <objects)" = 2 ] &&
+			[ "$(jq -c "$store" objects | uniq)" = "$(mosaik-status -j | jq -ce "$store")" ]
+	}
+	eventually agrees
+	jq -es '[.[].nodes[] | [.host, (.sent_per_s | type)]] == [["one", "null"], ["one", "number"]]' objects
+	jq -es 'all(keys == ["backlogs", "network", "nodes", "notes", "problems", "stores", "streams"])' objects
+	# On a terminal, the output has no control sequences.
+	background script -qec "mosaik-catalog top -j" /dev/null </dev/null >screen
+	eventually grep '^{"network":' screen
+	run -1 grep $'\e' screen
 }

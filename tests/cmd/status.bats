@@ -71,6 +71,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	background mosaik-produce -q --data spool --keep all --linger inf jobs < <(seq 10)
 	background mosaik-consume -q --as workers --from begin jobs -- tail -f /dev/null
 	eventually reports 0 '.locks == 1 and [.consumer_groups[] | [.stream, .group, .lag]] == [["jobs", "workers", 10]]'
+	eventually reports 0 '[.consumer_groups[], .backlogs[] | .backlog] == [10, 10]'
 	run -74 sh -c 'mosaik status >/dev/full'
 	kill -STOP "${children[@]}"
 	run -69 timeout "$(scaled 9)" mosaik status

@@ -45,7 +45,7 @@ static int finish(struct listing *listing)
 
 /* ---- status: one object, or one line per field ---- */
 
-enum { STATUS_TROUBLES = 16, STATUS_CONFLICTS };
+enum { STATUS_TROUBLES = 16, STATUS_CONFLICTS, STATUS_LEADER_ID, STATUS_UP, STATUS_SURVIVES };
 
 static const struct column status_columns[] = {
 	{"member", COLUMN_ID},
@@ -66,6 +66,9 @@ static const struct column status_columns[] = {
 	{"state_hash", COLUMN_ID},
 	[STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS},
 	[STATUS_CONFLICTS] = {"conflicts", COLUMN_TEXTS},
+	[STATUS_LEADER_ID] = {"leader_id", COLUMN_DETAIL_ID},
+	[STATUS_UP] = {"up", COLUMN_DETAIL_NUMBER},
+	[STATUS_SURVIVES] = {"survives", COLUMN_DETAIL_NUMBER},
 	{.name = NULL},
 };
 
@@ -113,8 +116,10 @@ static int print_object(const struct status_view *status_view, const struct clie
 
 	listing_id(listing, at++, &answer->peer);
 	listing_text(listing, at++, bytes_of_text(role_names[status->role]));
-	if (!id_is_zero(&status->leader))
+	if (!id_is_zero(&status->leader)) {
 		listing_id(listing, at, &status->leader);
+		listing_id(listing, STATUS_LEADER_ID, &status->leader);
+	}
 	at++;
 	listing_number(listing, at++, status->term);
 	listing_number(listing, at++, status->position);
@@ -131,6 +136,8 @@ static int print_object(const struct status_view *status_view, const struct clie
 	listing_yes_no(listing, at++, status->frozen);
 	listing_id(listing, at++, &status->lineage);
 	listing_id(listing, at, &status->state_hash);
+	listing_number(listing, STATUS_UP, status->voters_up);
+	listing_number(listing, STATUS_SURVIVES, status->health.survives);
 	if (listing_shows(listing, STATUS_TROUBLES))
 		troubles = find_troubles(status_view, answer);
 	for (size_t i = 0; i < troubles.count; i++)
@@ -199,7 +206,17 @@ static int print_status(const struct status_view *status_view, const struct clie
 
 /* ---- members ---- */
 
-enum { MEMBER_ID, MEMBER_ROLE, MEMBER_UP, MEMBER_PREFERENCE, MEMBER_INCARNATION, MEMBER_MATCH, MEMBER_HOST, MEMBER_CONDITION };
+enum {
+	MEMBER_ID,
+	MEMBER_ROLE,
+	MEMBER_UP,
+	MEMBER_PREFERENCE,
+	MEMBER_INCARNATION,
+	MEMBER_MATCH,
+	MEMBER_HOST,
+	MEMBER_CONDITION,
+	MEMBER_INCARNATION_STR
+};
 
 static const struct column member_columns[] = {
 	{"id", COLUMN_ID},
@@ -210,6 +227,7 @@ static const struct column member_columns[] = {
 	{"match", COLUMN_NUMBER},
 	{"host", COLUMN_EXTRA_TEXT},
 	{"condition", COLUMN_EXTRA_TEXT},
+	{"incarnation_str", COLUMN_DETAIL_TEXT},
 	{.name = NULL},
 };
 
@@ -231,6 +249,7 @@ static int print_members(const struct status_view *status_view, const struct cli
 		listing_yes_no(listing, MEMBER_UP, member->condition == CONDITION_OK);
 		listing_text(listing, MEMBER_PREFERENCE, bytes_of_text(preference[member->preference]));
 		listing_number(listing, MEMBER_INCARNATION, member->member.incarnation);
+		listing_digits(listing, MEMBER_INCARNATION_STR, member->member.incarnation);
 		if (member->match > 0)
 			listing_number(listing, MEMBER_MATCH, member->match);
 		if (peer && peer->entry->card.host)

@@ -8,6 +8,7 @@
 #include <stddef.h>
 
 #define COLUMNS_MAX 32
+#define COLUMNS_PROBLEM_SIZE 640
 
 struct columns {
 	size_t one[COLUMNS_MAX];     /* indices into the array of names */
@@ -16,10 +17,10 @@ struct columns {
 
 /*
  * text: names separated by commas; a repeated name counts once. name[count]: all columns; NULL: one that this list
- * does not have. Returns false if there is no such column; *unknown then points at its name in text, which ends at a
- * comma or NUL.
+ * does not have. Returns false if there is no such column; `problem` is then a message that lists the known ones.
  */
-bool columns_read(const char *text, const char *const *name, size_t count, struct columns *out, const char **unknown);
+bool columns_read(const char *text, const char *const *name, size_t count, struct columns *out,
+	char problem[COLUMNS_PROBLEM_SIZE]);
 bool columns_has(const struct columns *columns, size_t column);
 void columns_add(struct columns *columns, size_t column);   /* at the end, unless it is there */
 

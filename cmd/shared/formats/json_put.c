@@ -3,6 +3,8 @@
  */
 #include "cmd/shared/formats/json_put.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cmd/shared/formats/jsontext.h"
@@ -39,6 +41,14 @@ void json_put_number(struct buffer *out, const char *name, uint64_t number)
 		number /= 10;
 	} while (number > 0);
 	json_put_raw(out, name, bytes_of(digits + at, sizeof digits - at));
+}
+
+void json_put_digits(struct buffer *out, const char *name, uint64_t number)
+{
+	char digits[sizeof "18446744073709551615"];
+
+	snprintf(digits, sizeof digits, "%" PRIu64, number);
+	json_put_text(out, name, digits);
 }
 
 void json_put_text(struct buffer *out, const char *name, const char *text)

@@ -14,6 +14,7 @@ void json_put_name(struct buffer *out, const char *name);
 void json_put_raw(struct buffer *out, const char *name, struct bytes json); /* json: already encoded; empty: null */
 void json_put_null(struct buffer *out, const char *name);
 void json_put_number(struct buffer *out, const char *name, uint64_t number);
+void json_put_digits(struct buffer *out, const char *name, uint64_t number); /* as a string, which no reader rounds */
 void json_put_text(struct buffer *out, const char *name, const char *text); /* see jsontext_quote; NULL: null */
 
 void json_put_open(struct buffer *out, const char *name, char bracket);

@@ -460,6 +460,10 @@ void participant_stats(struct participant *participant)
 	stats_number(&stats, "snapshot_version", participant->snapshot_version);
 	id_format(&status.state_hash, hash);
 	stats_word(&stats, "state_hash", hash);
+	if (stats.is_json) {
+		stats_number(&stats, "up", status.voters_up);
+		stats_number(&stats, "survives", status.health.survives);
+	}
 	session_stats_end(participant->session, &stats);
 }
 

@@ -20,7 +20,8 @@
 #define COLUMN_GAP "  "
 
 struct listing {
-	FILE *file;
+	FILE *file;                           /* NULL: the rows go to `object` */
+	struct buffer *object;
 	enum listing_form form;
 	const struct column *columns;
 	size_t column_count;
@@ -40,18 +41,20 @@ enum listing_form listing_form_for(FILE *file, bool json)
 
 /* ---- which columns ---- */
 
-static bool choose(struct listing *listing, const char *wanted, const char **unknown)
+static void choose(struct listing *listing, const char *wanted)
 {
 	const char *name[COLUMNS_MAX];
+	char problem[COLUMNS_PROBLEM_SIZE];
 
 	for (size_t i = 0; i < listing->column_count; i++)
 		name[i] = listing->columns[i].name;
-	return columns_read(wanted, name, listing->column_count, &listing->shown, unknown);
+	if (!columns_read(wanted, name, listing->column_count, &listing->shown, problem))
+		usage_error("%s", problem);
 }
 
 static bool is_number(enum column_kind kind)
 {
-	return kind == COLUMN_NUMBER || kind == COLUMN_EXTRA_NUMBER;
+	return kind == COLUMN_NUMBER || kind == COLUMN_EXTRA_NUMBER || kind == COLUMN_DETAIL_NUMBER;
 }
 
 static bool is_many(enum column_kind kind)
@@ -69,8 +72,7 @@ static size_t display_width(struct bytes text)
 	return width;
 }
 
-struct listing *listing_new(FILE *file, enum listing_form form, const struct column *columns, const char *wanted,
-	const char **unknown)
+struct listing *listing_new(FILE *file, enum listing_form form, const struct column *columns, const char *wanted)
 {
 	struct listing *listing = memory_new(sizeof *listing);
 
@@ -83,12 +85,18 @@ struct listing *listing_new(FILE *file, enum listing_form form, const struct col
 	for (size_t i = 0; i < listing->column_count && !wanted; i++)
 		if (columns[i].kind < (form == LISTING_TSV ? COLUMN_EXTRA_TEXT : COLUMN_DETAIL_TEXT) || form == LISTING_JSON)
 			listing->shown.one[listing->shown.count++] = i;
-	if (!choose(listing, wanted, unknown)) {
-		listing_free(listing);
-		return NULL;
-	}
+	choose(listing, wanted);
 	for (size_t i = 0; i < listing->shown.count; i++)
 		listing->width[i] = display_width(bytes_of_text(columns[listing->shown.one[i]].name));
+	return listing;
+}
+
+struct listing *listing_new_array(struct buffer *object, const char *name, const struct column *columns)
+{
+	struct listing *listing = listing_new(NULL, LISTING_JSON, columns, NULL);
+
+	listing->object = object;
+	json_put_open(object, name, '[');
 	return listing;
 }
 
@@ -104,12 +112,7 @@ void listing_free(struct listing *listing)
 
 struct listing *listing_open(const struct common *common, const struct column *columns)
 {
-	const char *unknown = NULL;
-	struct listing *listing = listing_new(stdout, listing_form_for(stdout, common->json), columns, common->columns, &unknown);
-
-	if (!listing)
-		usage_error("there is no column '%.*s'", (int)strcspn(unknown, ","), unknown);
-	return listing;
+	return listing_new(stdout, listing_form_for(stdout, common->json), columns, common->columns);
 }
 
 void listing_check(const struct common *common, const struct column *columns)
@@ -211,6 +214,14 @@ void listing_figure(struct listing *listing, size_t column, uint64_t figure)
 {
 	if (figure != UINT64_MAX)
 		listing_number(listing, column, figure);
+}
+
+void listing_digits(struct listing *listing, size_t column, uint64_t value)
+{
+	char text[NUMBER_SIZE];
+
+	snprintf(text, sizeof text, "%llu", (unsigned long long)value);
+	listing_text(listing, column, bytes_of_text(text));
 }
 
 void listing_real(struct listing *listing, size_t column, double value)
@@ -319,8 +330,11 @@ static void print_json_row(struct listing *listing)
 			json_put_raw(&row, flag, bytes_of_text(boolean_of(cell)));
 		}
 	}
-	json_put_close(&row, "}\n");
-	fwrite(row.data, 1, row.size, listing->file);
+	json_put_close(&row, listing->object ? "}" : "}\n");
+	if (listing->object)
+		json_put_raw(listing->object, NULL, buffer_bytes(&row));
+	else
+		fwrite(row.data, 1, row.size, listing->file);
 	buffer_fini(&row);
 }
 
@@ -368,5 +382,9 @@ enum error listing_finish(struct listing *listing, size_t *rows)
 	if (listing->form == LISTING_TABLE && listing->rows > 0)
 		print_table(listing);
 	*rows = listing->rows;
+	if (listing->object) {
+		json_put_close(listing->object, "]");
+		return OK;
+	}
 	return fflush(listing->file) == 0 && !ferror(listing->file) ? OK : ERROR_SYSTEM;
 }

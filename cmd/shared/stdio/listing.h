@@ -37,7 +37,9 @@ enum column_kind {
 	COLUMN_EXTRA_ID,
 	/* In json; in the other forms only if -o names them. */
 	COLUMN_DETAIL_TEXT,
-	COLUMN_DETAIL_TEXTS
+	COLUMN_DETAIL_TEXTS,
+	COLUMN_DETAIL_NUMBER,
+	COLUMN_DETAIL_ID
 };
 
 struct column {
@@ -51,12 +53,10 @@ struct common;   /* options.h */
 /* Returns json if -j was given, otherwise the form that suits the descriptor behind `file`. */
 enum listing_form listing_form_for(FILE *file, bool json);
 
-/*
- * wanted: names of columns separated by commas (-o), in the order to print; NULL: all. If there is no such column,
- * returns NULL, and *unknown is its name (borrowed from wanted, ends at a comma or NUL).
- */
-struct listing *listing_new(FILE *file, enum listing_form form, const struct column *columns, const char *wanted,
-	const char **unknown);
+/* wanted: names of columns separated by commas (-o), in the order to print; NULL: all. Exits with 64 for an unknown one. */
+struct listing *listing_new(FILE *file, enum listing_form form, const struct column *columns, const char *wanted);
+/* Appends the rows as the array `name` to an open JSON object (json_put.h). listing_finish closes the array. */
+struct listing *listing_new_array(struct buffer *object, const char *name, const struct column *columns);
 void listing_free(struct listing *listing);
 
 /* A listing on stdout, in the form and with the columns that the common options ask for. */
@@ -74,6 +74,8 @@ void listing_text(struct listing *listing, size_t column, struct bytes text);
 void listing_yes_no(struct listing *listing, size_t column, bool value);
 void listing_number(struct listing *listing, size_t column, uint64_t value);
 void listing_figure(struct listing *listing, size_t column, uint64_t figure);   /* the same, but UINT64_MAX is absent */
+/* Sets a text column, named NAME_str, to a number that a JSON reader may round because it can pass 2^53. */
+void listing_digits(struct listing *listing, size_t column, uint64_t value);
 void listing_real(struct listing *listing, size_t column, double value);   /* up to 3 decimals */
 void listing_id(struct listing *listing, size_t column, const struct id *id);
 /* An empty name means that it is not known. */

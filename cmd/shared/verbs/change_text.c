@@ -85,12 +85,13 @@ static void names_of(enum collection_kind kind, const char *name[CHANGE_COLUMNS]
 	name[CHANGE_CURSOR] = "cursor";
 }
 
-bool change_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown)
+bool change_columns_read(enum collection_kind kind, const char *text, struct columns *out,
+	char problem[COLUMNS_PROBLEM_SIZE])
 {
 	const char *name[CHANGE_COLUMNS];
 
 	names_of(kind, name);
-	return columns_read(text, name, CHANGE_COLUMNS, out, unknown);
+	return columns_read(text, name, CHANGE_COLUMNS, out, problem);
 }
 
 static struct columns all_columns(enum collection_kind kind)

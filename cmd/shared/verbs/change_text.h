@@ -35,7 +35,8 @@ enum change_column {
 };
 
 /* Reads -o. Returns false if this kind has no such column; see columns.h. */
-bool change_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown);
+bool change_columns_read(enum collection_kind kind, const char *text, struct columns *out,
+	char problem[COLUMNS_PROBLEM_SIZE]);
 
 struct change_form {
 	enum verb_form form;

@@ -31,7 +31,8 @@ enum verb_column {
 };
 
 /* Returns false if this kind of collection has no such column; see columns.h. */
-bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown);
+bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out,
+	char problem[COLUMNS_PROBLEM_SIZE]);
 
 struct row_field {
 	bool is_there;

@@ -29,7 +29,8 @@ static const char *const column_names[VERB_COLUMNS] = {
 	[COLUMN_OF_PRIORITY] = "priority", [COLUMN_OF_KEY] = "key", [COLUMN_OF_VALUE] = "value", [COLUMN_OF_INDEX] = "index",
 	[COLUMN_OF_REVISION] = "revision"};
 
-bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown)
+bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out,
+	char problem[COLUMNS_PROBLEM_SIZE])
 {
 	const char *name[VERB_COLUMNS];
 
@@ -39,7 +40,7 @@ bool verb_columns_read(enum collection_kind kind, const char *text, struct colum
 
 		name[i] = is_there ? column_names[i] : NULL;
 	}
-	return columns_read(text, name, VERB_COLUMNS, out, unknown);
+	return columns_read(text, name, VERB_COLUMNS, out, problem);
 }
 
 /* Without -o: the parts that are shown. In JSON, the index of a vec comes first. */

@@ -41,7 +41,7 @@ load ../collections
 	[ "$(mosaik-map -j -o value,key get m z tab)" = $'{"value":"26","key":"z"}\n{"value":"a\\tb","key":"tab"}' ]
 	[ "$(mosaik-map -0 -o value,key,value ls m | tr '\0' ,)" = $'a\tb,tab,26,z,' ]
 	run -64 mosaik-map -w inf -o key,index ls m
-	[ "${lines[0]}" = "mosaik-map: error[usage]: there is no column 'index'" ]
+	[ "${lines[0]}" = "mosaik-map: error[usage]: there is no column 'index'; the columns are key, value, revision" ]
 	run -64 mosaik-map -o key put m k v
 	[ "${lines[0]}" = "mosaik-map: error[usage]: 'put' does not accept --columns" ]
 	run -64 mosaik-map -F lines -j ls m

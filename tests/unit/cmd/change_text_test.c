@@ -85,9 +85,9 @@ static void expect_chosen(const char *columns, enum verb_form form, struct bytes
 		.value = bytes_of_text("v")};
 	struct change_form chosen = {.form = form};
 	struct buffer out = {0};
-	const char *unknown;
+	char problem[COLUMNS_PROBLEM_SIZE];
 
-	assert_true(change_columns_read(COLLECTION_MAP, columns, &chosen.columns, &unknown));
+	assert_true(change_columns_read(COLLECTION_MAP, columns, &chosen.columns, problem));
 	change_text_put(&shape, &chosen, &(struct change_told){7, .change = &put}, &out);
 	assert_int_equal(out.size, wanted.size);
 	assert_memory_equal(out.data, wanted.data, wanted.size);
@@ -97,18 +97,18 @@ static void expect_chosen(const char *columns, enum verb_form form, struct bytes
 static void columns_are_chosen(void **state)
 {
 	struct columns columns = {.count = 0};
-	const char *unknown = NULL;
+	char problem[COLUMNS_PROBLEM_SIZE];
 
 	(void)state;
 	expect_chosen("value,key,value", VERB_TEXT, bytes_of_text("v\ta\\tb\n"));
 	expect_chosen("key", VERB_TEXT, bytes_of_text("a\tb\n"));
 	expect_chosen("key,op", VERB_NUL, bytes_of("a\tb\0put\0", 8));
 	expect_chosen("op,version,key", VERB_JSON, bytes_of_text("{\"op\":\"put\",\"version\":7,\"key\":\"a\\tb\"}\n"));
-	assert_false(change_columns_read(COLLECTION_MAP, "key,priority", &columns, &unknown));
-	assert_string_equal(unknown, "priority");
-	assert_false(change_columns_read(COLLECTION_VEC, "key", &columns, &unknown));
-	assert_true(change_columns_read(COLLECTION_VEC, "index,value", &columns, &unknown));
-	assert_true(change_columns_read(COLLECTION_PQUEUE, "priority", &columns, &unknown));
+	assert_false(change_columns_read(COLLECTION_MAP, "key,priority", &columns, problem));
+	assert_string_equal(problem, "there is no column 'priority'; the columns are version, op, key, value, revision, last, cursor");
+	assert_false(change_columns_read(COLLECTION_VEC, "key", &columns, problem));
+	assert_true(change_columns_read(COLLECTION_VEC, "index,value", &columns, problem));
+	assert_true(change_columns_read(COLLECTION_PQUEUE, "priority", &columns, problem));
 }
 
 static void parts_of_another_type_are_unsound(void **state)

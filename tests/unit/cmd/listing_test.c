@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/shared/formats/columns.h"
 #include "cmd/shared/stdio/listing.h"
 #include "stores/values/document.h"
 
@@ -25,12 +26,11 @@ static size_t printed_size;
 
 static struct listing *begin(enum listing_form form, const char *wanted, FILE **file)
 {
-	const char *unknown = NULL;
 	struct listing *listing;
 
 	*file = open_memstream(&printed, &printed_size);
 	assert_non_null(*file);
-	listing = listing_new(*file, form, columns, wanted, &unknown);
+	listing = listing_new(*file, form, columns, wanted);
 	assert_non_null(listing);
 	return listing;
 }
@@ -130,9 +130,8 @@ static void test_extra_columns(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		const char *unknown = NULL;
 		FILE *file = open_memstream(&printed, &printed_size);
-		struct listing *listing = listing_new(file, cases[i].form, more, cases[i].wanted, &unknown);
+		struct listing *listing = listing_new(file, cases[i].form, more, cases[i].wanted);
 
 		listing_text(listing, 0, bytes_of_text("a"));
 		listing_text(listing, 1, bytes_of_text("hub"));
@@ -146,14 +145,41 @@ static void test_extra_columns(void **state)
 
 static void test_unknown_column(void **state)
 {
-	const char *unknown = NULL;
-	const char *wanted = "id,adr,tags";
+	const char *const names[] = {"id", NULL, "addr"};
+	char problem[COLUMNS_PROBLEM_SIZE];
+	struct columns chosen = {0};
 
 	(void)state;
-	assert_null(listing_new(stdout, LISTING_TSV, columns, wanted, &unknown));
-	assert_ptr_equal(unknown, wanted + 3);
-	assert_null(listing_new(stdout, LISTING_TSV, columns, "", &unknown));
-	assert_null(listing_new(stdout, LISTING_TSV, columns, "id,", &unknown));
+	assert_false(columns_read("id,adr,tags", names, 3, &chosen, problem));
+	assert_string_equal(problem, "there is no column 'adr'; the columns are id, addr");
+	assert_false(columns_read("", names, 3, &chosen, problem));
+	assert_false(columns_read("id,", names, 3, &chosen, problem));
+}
+
+static void test_array_in_an_object(void **state)
+{
+	static const struct column wide[] = {{"n", COLUMN_DETAIL_NUMBER}, {"n_str", COLUMN_DETAIL_TEXT}, {.name = NULL}};
+	struct buffer object = {0};
+	size_t rows;
+
+	(void)state;
+	buffer_append(&object, bytes_of_text("{"));
+	for (size_t count = 0; count <= 2; count += 2) {
+		struct listing *listing = listing_new_array(&object, count == 0 ? "none" : "two", wide);
+
+		for (size_t i = 0; i < count; i++) {
+			listing_number(listing, 0, i);
+			listing_digits(listing, 1, UINT64_MAX - i);
+			listing_end_row(listing);
+		}
+		assert_int_equal(listing_finish(listing, &rows), OK);
+		assert_int_equal(rows, count);
+		listing_free(listing);
+	}
+	buffer_append(&object, bytes_of("}", 2));
+	assert_string_equal((const char *)object.data,
+		"{\"none\":[],\"two\":[{\"n\":0,\"n_str\":\"18446744073709551615\"},{\"n\":1,\"n_str\":\"18446744073709551614\"}]}");
+	buffer_fini(&object);
 }
 
 /* An empty list is an empty output: no header to mistake for a row. */
@@ -245,13 +271,12 @@ static void test_reals(void **state)
 static void test_write_error(void **state)
 {
 	FILE *full = fopen("/dev/full", "w");
-	const char *unknown;
 	struct listing *listing;
 	size_t rows;
 
 	(void)state;
 	assert_non_null(full);
-	listing = listing_new(full, LISTING_TSV, columns, NULL, &unknown);
+	listing = listing_new(full, LISTING_TSV, columns, NULL);
 	add_two_peers(listing);
 	assert_int_equal(listing_finish(listing, &rows), ERROR_SYSTEM);
 	listing_free(listing);
@@ -281,6 +306,7 @@ int main(void)
 		cmocka_unit_test(test_json),
 		cmocka_unit_test(test_extra_columns),
 		cmocka_unit_test(test_unknown_column),
+		cmocka_unit_test(test_array_in_an_object),
 		cmocka_unit_test(test_no_rows),
 		cmocka_unit_test(test_hostile_names),
 		cmocka_unit_test(test_not_utf8),

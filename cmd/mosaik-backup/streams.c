@@ -140,14 +140,14 @@ static int status_before_upload(struct remote *remote, enum error reason)
 	return status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE ? EXIT_TEMPORARY : status;
 }
 
-/* Returns ERROR_OLDER_MEMBER unless the stream accepts the commands of 0.6. */
-static enum error probe_gate(const struct common *common, struct remote *remote)
+/* Returns ERROR_OLDER_MEMBER unless the stream accepts the commands of this version. marker: as in stream_command_probe. */
+static enum error probe_gate(const struct common *common, struct remote *remote, uint64_t marker)
 {
 	struct buffer probe = {0};
 
-	if (!remote_has_capabilities(remote, SKILL_V0_6))
+	if (!remote_has_capabilities(remote, marker))
 		return ERROR_OLDER_MEMBER;
-	stream_command_encode(&(struct stream_command){.kind = STREAM_SET_MARK}, &probe); /* no name, so no effect */
+	stream_command_probe(marker, &probe);
 	enum error reason = ask(common, remote,
 		&(struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true, .bytes = buffer_bytes(&probe)})
 				    .reason;
@@ -156,7 +156,7 @@ static enum error probe_gate(const struct common *common, struct remote *remote)
 	return reason;
 }
 
-/* A closed gate would leave a stream with marks half restored, because they follow the records. */
+/* A closed gate would leave a stream with marks or new filters half restored, because they follow the records. */
 static int inspect_target(const struct common *common, struct remote *remote, struct restore_plan *plan,
 	struct stream_info *info)
 {
@@ -166,10 +166,11 @@ static int inspect_target(const struct common *common, struct remote *remote, st
 		return status_before_upload(remote, reply.reason);
 	if (stream_info_decode(reply.result, info) != OK)
 		return remote_malformed();
-	enum error reason = probe_gate(common, remote);
+	uint64_t needs = stream_state_items_needs(plan->stream.items);
+	enum error reason = probe_gate(common, remote, needs & SKILL_V0_7 ? SKILL_V0_7 : SKILL_V0_6);
 
 	plan->compresses = reason == OK;
-	if (reason == ERROR_OLDER_MEMBER && !stream_state_items_have_mark(plan->stream.items))
+	if (reason == ERROR_OLDER_MEMBER && (needs & ~SKILL_GATE) == 0)
 		return EXIT_YES;
 	return status_before_upload(remote, reason);
 }
@@ -197,7 +198,7 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	struct saved_stream sent = *stream;
 	struct buffer items = {0};
 
-	if (!remote_members_have(remote, SKILL_GATE) && stream_state_items_have_mode(stream->items)) {
+	if (!remote_members_have(remote, SKILL_GATE) && (stream_state_items_needs(stream->items) & SKILL_GATE)) {
 		warn("stream '%s' has a replica of 0.4, so its consumer groups "
 		     "keep their offsets but lose their order and attempts",
 			saved->name);

@@ -5,6 +5,7 @@
 
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "cmd/mosaik-consume/filter.h"
 #include "cmd/mosaik-consume/mismatch.h"
 #include "cmd/mosaik-consume/ordered.h"
 #include "cmd/mosaik-consume/replicated.h"
@@ -364,7 +365,8 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 		consume_finish(consume, EXIT_PROTOCOL);
 		return;
 	}
-	if (ordered_on_fact(consume, source_of(consume, fact->consumer), fact) ||
+	if (filter_on_fact(consume, source_of(consume, fact->consumer), fact) ||
+		ordered_on_fact(consume, source_of(consume, fact->consumer), fact) ||
 		replicated_on_fact(consume, source_of(consume, fact->consumer), fact))
 		return;
 	id_format_short(&fact->peer, peer);

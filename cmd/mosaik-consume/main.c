@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "cmd/mosaik-consume/filter.h"
 #include "cmd/mosaik-consume/intake.h"
 #include "cmd/mosaik-consume/mismatch.h"
 #include "cmd/mosaik-consume/ordered.h"
@@ -127,6 +128,7 @@ static void leave(struct consume *consume, int status)
 		print_stats(consume, now);
 	replicated_warn_at_exit(consume, status);
 	resume_warn_at_exit(consume, status);
+	filter_check_fields(consume, true);
 	status = mismatch_check_exit(consume, status);
 	runner_close(consume->runner);
 	conclude_receipts(consume);
@@ -645,6 +647,7 @@ static void turn(void *self, msec now)
 	if (acks_are_due(&consume->acks, now) || (consume->worker.is_on && is_written && !consume->done))
 		give_receipts(consume, now);
 	replicated_turn(consume, now);
+	filter_check_fields(consume, false);
 	ordered_turn(consume);
 	look_at_clock(consume, now, !more);
 	if (!is_written && session_is_late(&consume->session, now)) {
@@ -782,6 +785,8 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->progress = argv ? progress_none() : progress_begin(&settings->common, STDOUT_FILENO, consume->session.started_at);
 	consume->source_count = (size_t)count;
 	consume->source = memory_new((size_t)count * sizeof *consume->source);
+	settings_update_ages(settings, runtime_wall(consume->session.runtime) -
+		(runtime_now_after_wait(consume->session.runtime) - consume->session.started_at), &options);
 	options = resume_begin(consume, &options);
 	for (int i = 0; i < count; i++) {
 		consume->source[i].name = stream[i];

@@ -127,7 +127,7 @@ static bool is_flawed_copy(const struct consume *consume)
 	if (consume->raw.state == COPY_LACKS_PART)
 		return settings->from.kind == ORIGIN_USUAL || settings->from.kind == ORIGIN_OLDEST;
 	return consume->raw.state == COPY_MIXED ||
-		(raw_copy_is_unfinished(&consume->raw) && settings->count == 0 && settings->to.kind != LIMIT_OFFSET);
+		(raw_copy_is_unfinished(&consume->raw) && settings->count == 0 && settings->to.kind < LIMIT_OFFSET);
 }
 
 int mismatch_check_exit(const struct consume *consume, int status)

@@ -50,6 +50,7 @@ static void start_reader(struct consume *consume)
 
 	node_part_all(consume_node(consume), source->consumer, &(struct parting){.content = true});
 	node_stop_consuming(consume_node(consume), now, source->consumer);
+	settings_update_ages(&consume->settings, runtime_wall(consume->session.runtime), &consume->resume.reader);
 	source->consumer = node_consume(consume_node(consume), now, source->name, &consume->resume.reader);
 	consume->last_record_at = now;
 }

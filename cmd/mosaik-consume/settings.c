@@ -8,7 +8,8 @@
 
 #include "core/base/minmax.h"
 #include "cmd/shared/lease/persistent_command.h"
-#include "cmd/shared/options/stream_offset.h"
+#include "io/os/host.h"
+#include "streams/records/criterion_text.h"
 
 #include "cmd/mosaik-consume/worker.h"
 
@@ -36,14 +37,14 @@ static const struct option_row rows[] = {
 	{0, "no-sync", OPTION_FLAG, FIELD(no_sync, bool), NULL, NULL, "with --as: acknowledge before a file is synced"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", "send the output of COMMAND to the producer"},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end[-N], an offset, -10m or a time"},
-	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, or before OFFSET"},
+	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, an offset, -10m or a time"},
 	{'e', "end", OPTION_FLAG, FIELD(end, bool), NULL, NULL, "exit when all known producers have ended"},
 	{0, "idle", OPTION_DURATION, FIELD(idle, msec), "DUR", "MOSAIK_IDLE", "exit after DUR without a record"},
 	{0, "for", OPTION_DURATION, FIELD(run_for, msec), "DUR", "MOSAIK_FOR", "exit after DUR"},
 	{0, "producer-tag", OPTION_TEXTS, FIELD(producer_tags, struct texts), "TAG", "MOSAIK_PRODUCER_TAGS",
 		"read only from producers with TAG; repeatable"},
 	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", "MOSAIK_PREFIX", "select records that start with TEXT"},
-	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL, "select JSON records in which FIELD is VALUE"},
+	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL, "select JSON records; also != < <= > >= and ~GLOB"},
 	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", "MOSAIK_PARALLEL", "run up to N commands at a time (default 1)"},
 	{0, "strict", OPTION_FLAG, FIELD(strict, bool), NULL, "MOSAIK_STRICT", "exit with status 65 if a record is missed"},
 	{0, "producer", OPTION_TEXTS, FIELD(producers, struct texts), "PEER", "MOSAIK_PRODUCERS",
@@ -137,15 +138,14 @@ static void check(const void *of)
 	check_prefetch(settings);
 }
 
-static struct stream_limit limit_of(const char *text)
+static void read_limit(struct consume_settings *settings)
 {
-	uint64_t offset;
+	struct origin to = stream_offset_parse("--to", settings->to_text, POSITION_END, settings->wall).origin;
 
-	if (strcmp(text, "end") == 0)
-		return (struct stream_limit){.kind = LIMIT_END};
-	if (text[strspn(text, "0123456789")] != '\0' || options_size(text, &offset) != OK || offset > INT64_MAX)
-		usage_error("--to: '%s' is neither end nor an offset", text);
-	return (struct stream_limit){LIMIT_OFFSET, offset};
+	settings->to = (struct stream_limit){to.kind == ORIGIN_NEW ? LIMIT_END : to.kind == ORIGIN_AGE ? LIMIT_AGE : LIMIT_OFFSET, to.value};
+	settings->end = true;
+	if (to.kind == ORIGIN_AGE && settings->from.kind == ORIGIN_AGE && settings->from.value < to.value)
+		warn("--from is later than --to, so no record is selected");
 }
 
 /* Returns the text of --from without a leading RUN:. */
@@ -192,14 +192,20 @@ void settings_read(struct consume_settings *settings)
 	settings->mode.attempts = (uint32_t)u64_min(settings->attempts, UINT32_MAX);
 	if (settings->order_by)
 		memcpy(settings->mode.field, settings->order_by, strlen(settings->order_by));
-	if (settings->from_text && strchr(settings->from_text, '@'))
+	settings->wall = host_wall();
+	if (settings->from_text && settings->from_text[0] != '@' && strchr(settings->from_text, '@'))
 		read_cursor(settings);
 	else if (settings->from_text)
-		settings->from = stream_offset_parse("--from", read_run(settings));
-	if (!settings->to_text)
-		return;
-	settings->to = limit_of(settings->to_text);
-	settings->end = true;
+		settings->from = stream_offset_parse("--from", read_run(settings), POSITION_START, settings->wall).origin;
+	if (settings->to_text)
+		read_limit(settings);
+}
+
+void settings_update_ages(const struct consume_settings *settings, msec wall, struct consumer_options *options)
+{
+	options->from = stream_offset_at((struct given_position){settings->from, settings->wall}, wall);
+	if (settings->to.kind == LIMIT_AGE)
+		options->to.offset = stream_offset_at((struct given_position){{ORIGIN_AGE, settings->to.offset}, settings->wall}, wall).value;
 }
 
 enum access_verb settings_permission(const struct consume_settings *settings)
@@ -239,11 +245,14 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 
 static struct criterion where_of(const char *text)
 {
-	const char *equals = strchr(text, '=');
+	struct criterion criterion;
+	const char *flaw = criterion_parse(bytes_of_text(text), &criterion);
 
-	if (!equals || equals == text)
-		usage_error("--where: '%s' is not FIELD=VALUE", text);
-	return (struct criterion){CRITERION_FIELD, bytes_of(text, (size_t)(equals - text)), bytes_of_text(equals + 1)};
+	if (flaw)
+		usage_error("--where: '%s' %s", text, flaw);
+	if (criterion_warning(&criterion))
+		warn("--where: in '%s', %s", text, criterion_warning(&criterion));
+	return criterion;
 }
 
 static void warn_of_conflict(const struct criterion *criterion, size_t count)
@@ -287,6 +296,7 @@ static const char *const examples[] = {
 	"mosaik-consume logs                             print every record",
 	"mosaik-consume -e -F raw backup >copy           receive and verify a file",
 	"mosaik-consume --peek --from begin --to end logs | wc -l    count records",
+	"mosaik-consume --from -2h --to -1h --where 'status>=500' logs",
 	"mosaik-consume --as pool --arg jobs -- ./work   run './work RECORD' as jobs",
 	NULL
 };

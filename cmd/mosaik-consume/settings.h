@@ -6,6 +6,7 @@
 
 #include "cmd/shared/lease/worker_protocol.h"
 #include "cmd/shared/options/options.h"
+#include "cmd/shared/options/stream_offset.h"
 #include "node/node.h"
 #include "node/cursor_check.h"
 
@@ -24,6 +25,7 @@ struct consume_settings {
 	uint64_t from_run;   /* of --from RUN:OFFSET; 0: none */
 	struct resume_cursor cursor;   /* of --from CURSOR; offset 0: none */
 	struct origin from;            /* from it */
+	msec wall;                     /* from which the ages in `from` and `to` count */
 	uint64_t last;                 /* --last; 0: not given */
 	enum record_form form;         /* of the output; see record_form_judge */
 	const char *to_text;           /* --to; NULL: no limit */
@@ -37,7 +39,7 @@ struct consume_settings {
 	struct texts tickets;          /* --require-ticket, all of these */
 	msec max_rtt;                  /* MSEC_NEVER: any */
 	const char *prefix;            /* NULL: any */
-	struct texts where;            /* FIELD=VALUE, all of them */
+	struct texts where;            /* see criterion_text.h; all of them */
 	uint64_t parallel;             /* commands at a time */
 	uint64_t prefetch;             /* records that may wait for a command; 0: none */
 	uint64_t max_record;
@@ -68,6 +70,9 @@ uint64_t settings_command_room(const struct consume_settings *settings);   /* th
 
 /* Returns the options for node_consume, except the rule and the criteria. */
 struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command);
+
+/* Updates `from` and `to` for a consumer that is created at `wall`, so that their ages keep naming the same times. */
+void settings_update_ages(const struct consume_settings *settings, msec wall, struct consumer_options *options);
 
 /*
  * Appends --prefix and --where in the form that producers read; appends nothing if neither is given. Exits with 64 if

@@ -17,8 +17,10 @@
 /* A running producer stores the offsets only twice a second. */
 #define RUNNING_NOTE ", less any that it has just acknowledged; the producer logs the final count"
 
-static struct inbox_command rewind_to(const char *data, const struct id *journal, struct origin where)
+static struct inbox_command rewind_to(const char *data, const struct id *journal, struct given_position position)
 {
+	struct origin where = position.origin;
+
 	if (where.kind == ORIGIN_LAST) {
 		struct journal_survey stored;
 		int error = journal_survey(data, journal, MSEC_NEVER, &stored);
@@ -33,7 +35,7 @@ static struct inbox_command rewind_to(const char *data, const struct id *journal
 		return (struct inbox_command){.kind = INBOX_REWIND_OFFSET, .value = where.value};
 	if (where.kind == ORIGIN_AGE)
 		return (struct inbox_command){.kind = INBOX_REWIND_TIME,
-			.value = (uint64_t)msec_max(host_wall() - (msec)where.value, 0)};
+			.value = (uint64_t)msec_max(position.wall - (msec)where.value, 0)};
 	return (struct inbox_command){.kind = INBOX_REWIND_END};
 }
 
@@ -155,7 +157,8 @@ int group_command_run(const struct produce_settings *settings, const char *strea
 		if (!equals || equals == request.name)
 			usage_error("--rewind: '%s' is not NAME=WHERE", request.name);
 		*equals = '\0';
-		request.change = rewind_to(settings->data, &request.label.journal, stream_offset_parse("--rewind", equals + 1));
+		request.change = rewind_to(settings->data, &request.label.journal,
+			stream_offset_parse("--rewind", equals + 1, POSITION_START, host_wall()));
 	}
 	find_group(&request, stream);
 	if (settings->rewind)

@@ -234,6 +234,8 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 		past.first = found.first;
 		past.next = found.next;
 		past.offsets = found.offsets;
+		files->filters = journal_filters_open(files->journal);
+		past.filters = buffer_bytes(&files->filters.content);
 		past.was_clean = found.was_clean;
 		messages->has_retention = found.retention.bytes > 0;
 		past.is_spool = settings->keep == 0 && found.retention.bytes == 0;

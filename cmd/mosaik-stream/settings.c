@@ -50,7 +50,10 @@ static const struct stream_row subcommands[] = {
 	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "local columns id"}, verbs_failed, 1, 2},
 	{{"retry", "STREAM GROUP [N]", "redeliver all failed records, or offset N", .options = "id"}, verbs_retry, 2, 3},
 	{{"dismiss", "STREAM GROUP [N]", "clear lost and failed records, or offset N", .options = "id"}, verbs_dismiss, 2, 3},
-	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id"}, verbs_rewind, 3, 3},
+	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id",
+		 .page = "Move GROUP to WHERE, which is begin, end, end-N, an offset, an age (-- -2h)\n"
+			 "or a time (2026-01-31T12:00:00+01:00, @SECONDS)."},
+		verbs_rewind, 3, 3},
 	{{"delete-group", "STREAM GROUP", "delete a consumer group", .options = "id"}, verbs_delete_group, 2, 2},
 	{{"mark", "STREAM NAME", "print the highest number of a publisher", .options = "id"}, verbs_mark, 2, 2},
 	{{"marks", "STREAM", "list the named publishers", .options = "local columns id"}, verbs_marks, 1, 1},
@@ -59,7 +62,7 @@ static const struct stream_row subcommands[] = {
 	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id"}, verbs_keep, 2, 3},
 	{{"trim", "STREAM WHERE", "delete the records before WHERE", .options = "id",
 		 .page = "Delete the records before WHERE, which is an offset, an age (-- -7d) or a\n"
-			 "time. end-N keeps the last N records."},
+			 "time (2026-01-31T12:00:00+01:00, @SECONDS). end-N keeps the last N records."},
 		verbs_trim, 2, 2},
 	{{"release", "STREAM", "let publishers send to a replaced stream", .options = "id"}, verbs_release, 1, 1},
 	{{"status", "STREAM", "print the leader, the voters and the health", .options = "follow history local columns id"},

@@ -8,6 +8,7 @@
 #include "core/base/minmax.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
+#include "io/os/host.h"
 #include "cmd/shared/options/retention_text.h"
 #include "streams/replica/stream_state.h"
 #include "core/wire/cbor.h"
@@ -91,8 +92,9 @@ bool verbs_connect(struct stream_client *client, const struct stream_invocation 
 	return false;
 }
 
-bool verbs_find_offset(struct stream_client *client, struct origin where, uint64_t *out)
+bool verbs_find_offset(struct stream_client *client, struct given_position position, uint64_t *out)
 {
+	const struct origin where = stream_offset_at(position, host_wall());
 	const struct stream_info *info = &client->info;
 	uint64_t offset = where.kind == ORIGIN_NEW ? info->next : where.value;
 	struct bytes answer;
@@ -231,7 +233,7 @@ static void announce_trim(struct stream_client *client, uint64_t end)
 
 int verbs_trim(const struct stream_invocation *invocation)
 {
-	struct origin where = stream_offset_parse("trim", invocation->operand[0]);
+	struct given_position where = stream_offset_parse("trim", invocation->operand[0], POSITION_START, host_wall());
 	struct stream_command trim = {.kind = STREAM_TRIM};
 	struct stream_client client;
 	struct stream_result result;

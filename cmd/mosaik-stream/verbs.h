@@ -2,6 +2,7 @@
 #ifndef STREAM_VERBS_H
 #define STREAM_VERBS_H
 
+#include "cmd/shared/options/stream_offset.h"
 #include "cmd/shared/client/remote.h"
 #include "cmd/shared/stdio/listing.h"
 #include "cmd/mosaik-stream/settings.h"
@@ -35,7 +36,8 @@ bool verbs_query(struct stream_client *client, struct stream_query query,
 	struct bytes *answer); /* borrowed until the next call */
 bool verbs_propose(struct stream_client *client, const struct stream_command *proposal, struct stream_result *out);
 bool verbs_check(struct stream_client *client, enum error decoded); /* of an answer */
-bool verbs_find_offset(struct stream_client *client, struct origin where, uint64_t *out); /* a retained offset, or the next */
+/* Finds a retained offset, or the next one. */
+bool verbs_find_offset(struct stream_client *client, struct given_position position, uint64_t *out);
 bool verbs_warn_unfinished(struct stream_client *client, uint64_t end); /* of each group with such records before `end` */
 void verbs_report_rejected(struct stream_client *client);
 int verbs_close(struct stream_client *client, struct listing *listing); /* prints and frees the listing, which may be NULL */

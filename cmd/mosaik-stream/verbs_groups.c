@@ -7,6 +7,7 @@
 #include "cmd/mosaik-stream/record_lookup.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
+#include "io/os/host.h"
 #include "io/keys/key.h"
 #include "streams/ledger/checkpoint.h"
 #include "streams/records/criteria.h"
@@ -255,10 +256,11 @@ static void edit_group(struct stream_client *client, struct group_edit *edit)
 int verbs_rewind(const struct stream_invocation *invocation)
 {
 	struct group_edit edit = {.kind = EDIT_REWIND, .name = options_id("group", invocation->operand[0])};
-	struct origin where = stream_offset_parse("rewind", invocation->operand[1]);
+	struct given_position position = stream_offset_parse("rewind", invocation->operand[1], POSITION_START, host_wall());
+	const struct origin where = position.origin;
 	struct stream_client client;
 
-	if (verbs_connect(&client, invocation, ACCESS_WORK) && verbs_find_offset(&client, where, &edit.offsets.first))
+	if (verbs_connect(&client, invocation, ACCESS_WORK) && verbs_find_offset(&client, position, &edit.offsets.first))
 		edit_group(&client, &edit);
 	if (client.status == EXIT_YES && where.kind == ORIGIN_RECORD && where.value < edit.offsets.first)
 		warn("offset %" PRIu64 " is no longer retained: the group continues at %" PRIu64, where.value,

@@ -164,10 +164,10 @@ void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size)
 		leader_set_cache(delivery->producer, u64_min(size, (uint64_t)CACHE_BYTES));
 }
 
-void delivery_allow_modes(struct stream_delivery *delivery, bool is_allowed)
+void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills)
 {
 	if (delivery->producer != NULL)
-		leader_allow_modes(delivery->producer, is_allowed);
+		leader_set_capabilities(delivery->producer, skills);
 }
 
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part)

@@ -50,7 +50,7 @@ void delivery_on_batch(struct stream_delivery *delivery, msec now, struct supply
 void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first);
 void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
 void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size); /* bytes, above 0; from the next batch on */
-void delivery_allow_modes(struct stream_delivery *delivery, bool is_allowed); /* see leader_allow_modes */
+void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills); /* see leader_set_capabilities */
 
 void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_span forms); /* see leader_set_forms */
 /* Takes the blob. A part without one is ignored, so readers wait at records that are damaged or not synced yet. */

@@ -199,7 +199,7 @@ static void take_events(struct stream_readers *readers, msec now)
 	/* A new producer starts at the end, and reads the batch from the replica if a consumer needs it. */
 	if (!has_all_batches && readers->term != 0)
 		lead(readers, now, readers->term);
-	delivery_allow_modes(readers->delivery, readers->term != 0 && (group_capabilities(readers->group) & SKILL_GATE));
+	delivery_set_capabilities(readers->delivery, readers->term != 0 ? group_capabilities(readers->group) : 0);
 }
 
 /* ---- the interface ---- */

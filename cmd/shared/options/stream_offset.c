@@ -2,28 +2,9 @@
 #include "cmd/shared/options/stream_offset.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "cmd/shared/options/options.h"
-#include "io/os/host.h"
-
-/* A date with an optional time, in local time or, with a Z, in UTC. */
-static bool read_time(const char *text, msec *out)
-{
-	static const char *const shapes[] = {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M",
-		"%Y-%m-%d"};
-
-	for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
-		struct tm parts = {.tm_isdst = -1};
-		const char *rest = strptime(text, shapes[i], &parts);
-
-		if (!rest || (*rest != '\0' && strcmp(rest, "Z") != 0))
-			continue;
-		*out = (msec)(*rest == 'Z' ? timegm(&parts) : mktime(&parts)) * 1000;
-		return true;
-	}
-	return false;
-}
+#include "io/os/date_text.h"
 
 static bool read_count(const char *text, uint64_t *out)
 {
@@ -35,27 +16,67 @@ bool stream_offset_lacks_unit(const char *text)
 	return *text == '-' && text[strspn(text, "-.0123456789")] == '\0' && strpbrk(text, "123456789");
 }
 
-struct origin stream_offset_parse(const char *option, const char *text)
+static enum position_verdict read_date(const char *text, enum position_use use, struct given_position *out)
 {
-	msec wall = host_wall(), time;
-	uint64_t number;
+	struct date_readings date;
 
-	if (strcmp(text, "begin") == 0)
-		return (struct origin){.kind = ORIGIN_OLDEST};
-	if (strcmp(text, "end") == 0)
-		return (struct origin){.kind = ORIGIN_NEW};
-	if (strncmp(text, "end-", strlen("end-")) == 0 && read_count(text + strlen("end-"), &number))
-		return (struct origin){ORIGIN_LAST, number};
-	if (read_count(text, &number))
-		return (struct origin){ORIGIN_RECORD, number};
-	if (*text == '-' && options_duration(text + 1, &time) == OK && time != MSEC_NEVER) {
-		if (stream_offset_lacks_unit(text))
-			warn("%s: '%s' counts seconds, not records; write %ss for seconds, or end%s for records", option, text,
-				text, text);
-		return (struct origin){ORIGIN_AGE, (uint64_t)time};
-	}
-	if (read_time(text, &time) && time <= wall)
-		return (struct origin){ORIGIN_AGE, (uint64_t)(wall - time)};
-	usage_error("%s: '%s' is not begin, end, end-N, an offset, an age (-10m) or a past time (2026-01-31, 2026-01-31T12:00)",
-		option, text);
+	if (!date_text_parse(text, &date))
+		return POSITION_MALFORMED;
+	if (date.earlier > out->wall)
+		return POSITION_IN_FUTURE;
+	msec chosen = use == POSITION_END ? msec_min(date.later, out->wall) : date.earlier;
+
+	out->origin = (struct origin){ORIGIN_AGE, (uint64_t)(out->wall - chosen)};
+	return date.earlier == date.later ? POSITION_VALID : POSITION_AMBIGUOUS;
+}
+
+enum position_verdict stream_offset_read(const char *text, enum position_use use, msec wall, struct given_position *out)
+{
+	uint64_t number;
+	msec age;
+
+	out->wall = wall;
+	if (use == POSITION_START && strcmp(text, "begin") == 0)
+		out->origin = (struct origin){.kind = ORIGIN_OLDEST};
+	else if (strcmp(text, "end") == 0)
+		out->origin = (struct origin){.kind = ORIGIN_NEW};
+	else if (use == POSITION_START && strncmp(text, "end-", strlen("end-")) == 0 &&
+		read_count(text + strlen("end-"), &number))
+		out->origin = (struct origin){ORIGIN_LAST, number};
+	else if (read_count(text, &number))
+		out->origin = (struct origin){ORIGIN_RECORD, number};
+	else if (*text == '-' && options_duration(text + 1, &age) == OK && age != MSEC_NEVER)
+		out->origin = (struct origin){ORIGIN_AGE, (uint64_t)age};
+	else
+		return read_date(text, use, out);
+	return POSITION_VALID;
+}
+
+struct given_position stream_offset_parse(const char *option, const char *text, enum position_use use, msec wall)
+{
+	struct given_position position;
+	enum position_verdict verdict = stream_offset_read(text, use, wall, &position);
+
+	if (verdict == POSITION_MALFORMED)
+		usage_error("%s: '%s' is not %s, an offset, " STREAM_OFFSET_TIMES, option, text,
+			use == POSITION_START ? "begin, end, end-N" : "end");
+	if (verdict == POSITION_IN_FUTURE)
+		usage_error("%s: '%s' is in the future; give a past time, or end", option, text);
+	if (verdict == POSITION_AMBIGUOUS)
+		warn("%s: the clocks changed around the local time '%s', so its %s reading applies; "
+		     "append an offset such as +01:00",
+			option, text, use == POSITION_START ? "earlier" : "later");
+	if (stream_offset_lacks_unit(text) && use == POSITION_START)
+		warn("%s: '%s' counts seconds, not records; write %ss for seconds, or end%s for records", option, text, text,
+			text);
+	else if (stream_offset_lacks_unit(text))
+		warn("%s: '%s' counts seconds, not records; write %ss", option, text, text);
+	return position;
+}
+
+struct origin stream_offset_at(struct given_position position, msec wall)
+{
+	if (position.origin.kind == ORIGIN_AGE)
+		position.origin.value = (uint64_t)msec_max(0, (msec)position.origin.value + wall - position.wall);
+	return position.origin;
 }

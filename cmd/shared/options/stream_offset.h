@@ -1,17 +1,39 @@
 /*
- * stream_offset.h - parses a position in a stream, as --from and --rewind take it.
+ * stream_offset.h - parses a position in a stream, as --from, --to, rewind and trim take it.
+ *
+ * A position is "begin", "end", "end-N", an offset, an age such as "-10m", or a past time (io/os/date_text.h). An age or a time
+ * becomes ORIGIN_AGE.
  */
 #ifndef CMD_STREAM_OFFSET_H
 #define CMD_STREAM_OFFSET_H
 
 #include "node/node.h"
 
+#define STREAM_OFFSET_TIMES "an age (-10m) or a past time (2026-01-31, 2026-01-31T12:00:00+01:00, @SECONDS)"
+
+struct given_position {
+	struct origin origin;
+	msec wall; /* from which an age counts */
+};
+
 /*
- * Accepts "begin", "end", "end-N", an offset, an age such as "-10m", and a past date or time. An age or a time becomes
- * ORIGIN_AGE, counted from now. Exits with status 64 for anything else, and warns of an age without a unit.
- * `option` is named in the message.
+ * The end of a read takes the later reading of an ambiguous local time, and any other use the earlier one. So a read returns
+ * more, and a deletion removes less. The end cannot be "begin" or "end-N".
  */
-struct origin stream_offset_parse(const char *option, const char *text);
+enum position_use { POSITION_START, POSITION_END };
+
+enum position_verdict {
+	POSITION_VALID,
+	POSITION_AMBIGUOUS,
+	POSITION_IN_FUTURE,
+	POSITION_MALFORMED
+}; /* the first two set *out */
+
+enum position_verdict stream_offset_read(const char *text, enum position_use use, msec wall, struct given_position *out);
+/* Exits with status 64 if it is invalid, and warns if it is ambiguous or lacks a unit. Messages name `option`. */
+struct given_position stream_offset_parse(const char *option, const char *text, enum position_use use, msec wall);
+/* The origin for a request that is sent at `wall`. An age grows meanwhile, so that it keeps naming the same time. */
+struct origin stream_offset_at(struct given_position position, msec wall);
 bool stream_offset_lacks_unit(const char *text); /* such as -5, which counts seconds but looks like a count of records */
 
 #endif

@@ -202,13 +202,26 @@ static void throttle_input(struct spool *spool, msec now)
 
 /* ---- the ledger and deletion ---- */
 
+static void store_filters(const struct spool *spool)
+{
+	struct buffer filters = {0};
+
+	if (!spool->ops->put_filters)
+		return;
+	producer_encode_filters(spool->producer, &filters);
+	spool->ops->put_filters(spool->journal, buffer_bytes(&filters));
+	buffer_fini(&filters);
+}
+
 static void store_ledger(struct spool *spool, bool is_forced)
 {
 	struct buffer offsets = {0};
 
 	producer_encode_offsets(spool->producer, &offsets);
-	if (is_forced || !bytes_equal(buffer_bytes(&offsets), buffer_bytes(&spool->offsets)))
+	if (is_forced || !bytes_equal(buffer_bytes(&offsets), buffer_bytes(&spool->offsets))) {
+		store_filters(spool);
 		spool->ops->put_offsets(spool->journal, buffer_bytes(&offsets));
+	}
 	buffer_fini(&spool->offsets);
 	spool->offsets = offsets;
 	spool->groups.encoded = producer_groups_created(spool->producer);

@@ -62,6 +62,8 @@ struct spool_journal_ops {
 	bool (*next_command)(void *self, struct group_change *out); /* the next put_offsets completes the command */
 	struct spool_journal_end (*close)(void *self); /* first syncs the batches and the offsets, as far as they fit */
 	void (*complete)(void *self); /* notes in `forms` that `append` has got a whole input; may be repeated */
+	void (*put_filters)(void *self,
+		struct bytes filters); /* borrowed; for the next put_offsets. NULL: they are not stored */
 };
 
 #endif

@@ -6,6 +6,7 @@
  *      places.spare               preallocated space for the next version of `places`
  *      positions                  how far the input was read (journal_positions.h); exists only if it is used
  *      clock                      see journal_clock.h; exists only after a step of the clock
+ *      filters                    see journal_filters.h; exists only if it is used
  *      clean                      empty; exists only after a clean shutdown
  *      00000000000000000000       segments (journal_segment.h), each named by the offset of its first record
  *      00000000000000093812

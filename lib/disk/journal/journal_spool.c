@@ -138,6 +138,11 @@ static void put_offsets(void *self, struct bytes offsets)
 	journal_put_offsets(journal_of(self), offsets);
 }
 
+static void put_filters(void *self, struct bytes filters)
+{
+	journal_filters_put(&((struct journal_spool *)self)->filters, filters);
+}
+
 static size_t offsets_reserved(void *self)
 {
 	return journal_offsets_reserved(journal_of(self));
@@ -188,12 +193,13 @@ static struct spool_journal_end close_files(void *self)
 	struct journal_closed closed = journal_close(journal_of(self));
 	int error = closed.error == ENOSPC || closed.error == EDQUOT ? 0 : closed.error;
 
+	journal_filters_fini(&((struct journal_spool *)self)->filters);
 	return (struct spool_journal_end){closed.next, inbox_close(inbox_of(self), &closed), error, closed.has_offsets};
 }
 
 const struct spool_journal_ops journal_spool_ops = {state, free_bytes, append, next_synced, start_read, next_read, next_damage,
 	offset_at, measure, put_offsets, offsets_reserved, trim, scan, enqueued, import_part, next_command, close_files,
-	complete};
+	complete, put_filters};
 
 /* ---- losses ---- */
 

@@ -3,6 +3,7 @@
 #define JOURNAL_JOURNAL_SPOOL_H
 
 #include "disk/journal/inbox.h"
+#include "disk/journal/journal_filters.h"
 #include "client/publish/spool_journal.h"
 #include "client/publish/spool_losses.h"
 
@@ -15,6 +16,7 @@ struct journal_spool {
 	struct spool_losses losses; /* points to `label` */
 	struct losses_update update; /* internal */
 	struct journal_forms forms;
+	struct journal_filters filters;
 	struct form_span input; /* of the records that `append` gets; the owner sets the form */
 	bool has_lost_offsets; /* see journal_found */
 	void (*on_notice)(const struct journal_notice *notice);

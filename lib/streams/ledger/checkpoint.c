@@ -9,6 +9,7 @@
 #include "mesh/discovery/card.h"
 #include "streams/records/criteria.h"
 #include "core/wire/cbor.h"
+#include "core/wire/skill.h"
 
 #define FORMAT 1
 #define FORMAT_WITH_MODE 2
@@ -99,6 +100,16 @@ bool checkpoint_has_mode(struct bytes stored)
 	struct cbor in;
 
 	return cbor_init_list(&in, stored, FIELDS + 1) > FIELDS && cbor_uint(&in) == FORMAT_WITH_MODE;
+}
+
+uint64_t checkpoint_needs(struct bytes stored)
+{
+	struct cbor in;
+
+	(void)cbor_init_list(&in, stored, FIELDS + 1);
+	(void)cbor_uint(&in);
+	(void)cbor_text(&in);
+	return (checkpoint_has_mode(stored) ? SKILL_GATE : 0) | criteria_needs(cbor_bytes(&in));
 }
 
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)

@@ -4,6 +4,7 @@
  *      [1, label, criteria, cursor, exposed, missed, epoch, members, records]
  *      [2, the same fields, the stored mode of group_mode.h]     only if the mode is not the default; it needs the gate
  *
+ * The criteria may need a gate too; see criteria_needs.
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
  * A run with the count 0 has `lost` as its holder. Version 0.4 ignores that run, so the count needs no gate.
@@ -62,6 +63,7 @@ size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t fi
 void checkpoint_records_fini(struct checkpoint_records *records);
 
 bool checkpoint_has_mode(struct bytes stored); /* it has format 2; the rest is not checked */
+uint64_t checkpoint_needs(struct bytes stored); /* the capabilities that its mode and its filter need */
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);
 /* *out borrows from `stored`, and the caller frees out->records. ERROR_MALFORMED. */
 MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out);

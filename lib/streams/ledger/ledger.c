@@ -384,13 +384,13 @@ static void add_backlog(const struct account *group, uint64_t next, struct range
 
 /* An element of the array that ledger_only_copies sorts. */
 struct filtered {
-	struct bytes filter;
+	const struct criteria *filter;
 	const struct account *account;
 };
 
 static int compare_filters(const void *a, const void *b)
 {
-	return bytes_compare(((const struct filtered *)a)->filter, ((const struct filtered *)b)->filter);
+	return criteria_compare(((const struct filtered *)a)->filter, ((const struct filtered *)b)->filter);
 }
 
 /* Adds the backlogs of accounts that have the same filter, without the records that one of them has acknowledged. */
@@ -420,12 +420,12 @@ void ledger_only_copies(const struct ledger *ledger, enum presence presence, str
 	ASSERT(out->count == 0);
 	LIST_EACH (node, &ledger->accounts) {
 		sorted = memory_grow(sorted, &capacity, count + 1, sizeof *sorted);
-		sorted[count++] = (struct filtered){criteria_bytes(account_of(node)->criteria), account_of(node)};
+		sorted[count++] = (struct filtered){account_of(node)->criteria, account_of(node)};
 	}
 	if (count > 0)
 		qsort(sorted, count, sizeof *sorted, compare_filters);
 	for (size_t first = 0, end = 0; first < count; first = end) {
-		while (end < count && bytes_equal(sorted[end].filter, sorted[first].filter))
+		while (end < count && criteria_equal(sorted[end].filter, sorted[first].filter))
 			end++;
 		add_only_copies(ledger, presence, sorted + first, end - first, out);
 	}

@@ -21,6 +21,8 @@
  *   group    [name, first, first unfinished record, missed, exposed, done]
  *   done     a byte string with one bit for each record from the first unfinished one on, lowest bit first
  *
+ * A filter that version 0.6 cannot decode is stored as its criteria_placeholder; see ledger_filters.h.
+ *
  * Numbers in byte strings are big-endian.
  */
 #include "streams/ledger/ledger.h"
@@ -46,6 +48,14 @@
 #define GROUP_GROWTH (RUN_SIZE + 16) /* bytes: one further run, and longer numbers */
 
 /* ---- writing ---- */
+
+static void put_criteria(struct buffer *out, const struct criteria *criteria)
+{
+	struct criteria *placeholder = criteria_needs(criteria_bytes(criteria)) != 0 ? criteria_placeholder(criteria) : NULL;
+
+	cbor_put_bytes(out, criteria_bytes(placeholder != NULL ? placeholder : criteria));
+	criteria_free(placeholder);
+}
 
 static void put_ranges(struct buffer *out, const struct ranges *set)
 {
@@ -124,7 +134,7 @@ static void put_group(struct buffer *out, const struct account *group, bool is_f
 	cbor_put_array(out, GROUP_FIELDS + (size_t)has_earlier_filter);
 	cbor_put_id(out, &group->name);
 	cbor_put_text(out, bytes_of_text(group->label != NULL ? group->label : ""));
-	cbor_put_bytes(out, criteria_bytes(group->criteria));
+	put_criteria(out, group->criteria);
 	cbor_put_uint(out, group->first);
 	cbor_put_uint(out, group->cursor);
 	cbor_put_uint(out, group->exposed);
@@ -139,7 +149,7 @@ static void put_group(struct buffer *out, const struct account *group, bool is_f
 static void put_succession(struct buffer *out, const struct succession *succession)
 {
 	cbor_put_array(out, SUCCESSION_FIELDS);
-	cbor_put_bytes(out, criteria_bytes(succession->criteria));
+	put_criteria(out, succession->criteria);
 	put_ranges(out, &succession->done);
 	cbor_put_uint(out, succession->successor);
 	put_ranges(out, &succession->skips);
@@ -158,7 +168,7 @@ static void put_reader(struct buffer *out, const struct absent_reader *reader)
 {
 	cbor_put_array(out, READER_FIELDS);
 	cbor_put_uint(out, reader->key);
-	cbor_put_bytes(out, criteria_bytes(reader->criteria));
+	put_criteria(out, reader->criteria);
 	cbor_put_uint(out, reader->backlog.first);
 	cbor_put_uint(out, reader->backlog.end);
 	put_ranges(out, &reader->unserved);
@@ -239,9 +249,10 @@ static size_t growth_of(const struct group_mode *mode)
 bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria,
 	const struct group_mode *mode, size_t limit)
 {
-	size_t size = NEW_GROUP_SIZE + bytes_of_text(label).size + criteria_bytes(criteria).size + growth_of(mode);
+	size_t size = NEW_GROUP_SIZE + bytes_of_text(label).size + growth_of(mode);
 	struct buffer encoded = {0};
 
+	put_criteria(&encoded, criteria);
 	ledger_encode(ledger, &encoded);
 	if (!group_mode_is_default(mode))
 		put_mode(&encoded, &(struct account){.mode = *mode});

@@ -26,11 +26,18 @@ struct consumer *consumer_new(struct streams *streams, msec now, const struct co
 	consumer->options = *options;
 	consumer->key = options->key != 0 ? options->key : rng_next(&streams->keys);
 	consumer->since = now;
+	if (criteria_new(options->criteria, &consumer->criteria) != OK)
+		consumer->criteria = NULL;
 	list_init(&consumer->absent);
 	list_init(&consumer->leased);
 	read_states_init(&consumer->reads);
 	list_append(&streams->consumers, &consumer->place);
 	return consumer;
+}
+
+const struct criterion *consumer_missing_field(const struct consumer *consumer, bool is_final)
+{
+	return field_survey_missing(consumer->survey, consumer->criteria, is_final);
 }
 
 static void close_link(struct streams *streams, const struct source *source, struct outbox *out)
@@ -92,6 +99,7 @@ void consumer_drop(struct consumer *consumer)
 	read_states_fini(&consumer->reads);
 	id_table_fini(&consumer->sources);
 	list_remove(&consumer->place);
+	criteria_free(consumer->criteria);
 	memory_free(consumer);
 }
 

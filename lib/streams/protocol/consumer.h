@@ -20,6 +20,7 @@
 
 #include "core/base/machine.h"
 #include "mesh/tickets/peer_rule.h"
+#include "streams/records/field_survey.h"
 #include "streams/records/record_form.h"
 #include "streams/ledger/group_mode.h"
 
@@ -51,12 +52,13 @@ struct origin {
 enum stream_limit_kind {
 	LIMIT_NONE,
 	LIMIT_END,                 /* after the records that the producer has when the consumer first connects */
-	LIMIT_OFFSET               /* before this offset */
+	LIMIT_OFFSET,              /* before this offset */
+	LIMIT_AGE                  /* where ORIGIN_AGE starts. It is never sent, and needs SKILL_PEEKING; see source_request.c */
 };
 
 struct stream_limit {
 	enum stream_limit_kind kind;
-	uint64_t offset;
+	uint64_t offset;           /* LIMIT_AGE: msec before consumer_new */
 };
 
 /* The message ABOUT. All zero if the producer has sent none. */
@@ -155,6 +157,9 @@ void consumer_report_ignored(struct consumer *consumer, const struct id *peer); 
 /* The evidence so far that the stream is replicated. PERMITTED: a replica has shown the permission `serve`. */
 enum replication { REPLICATION_NONE, REPLICATION_LISTED, REPLICATION_PERMITTED };
 enum replication consumer_replication(const struct consumer *consumer);
+
+/* As field_survey_missing, for the records of all producers. Needs wants_about, and SKILL_V0_7 at the producers. */
+const struct criterion *consumer_missing_field(const struct consumer *consumer, bool is_final);
 
 enum channel_state {
 	CHANNEL_CONNECTING,        /* dialled, or asked */

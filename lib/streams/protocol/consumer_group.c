@@ -299,6 +299,7 @@ static void change_criteria(struct crew *crew, const struct criteria *criteria)
 	if (crew->producer->past != NULL)
 		ledger_end_criteria(&crew->producer->ledger, crew->account);
 	account_set_criteria(crew->account, criteria);
+	crew->survey = (struct field_survey){.records = 0};
 	LIST_EACH_SAFE (node, after, &crew->account->open) {
 		struct open_record *open = open_record_of(node);
 		struct bytes rest = open->encoded, record;

@@ -219,6 +219,14 @@ static void hold(struct subscription *worker, msec now, struct assignment *assig
 		crew_limit_copy(worker->crew, record);
 }
 
+static void report_fields(struct subscription *worker, msec now, struct outbox *out)
+{
+	struct blob *report = worker->ended ? NULL : subscription_report_fields(worker, worker->crew->survey);
+
+	if (report != NULL)
+		subscription_send(worker, now, report, out);
+}
+
 static void send_given(struct subscription *worker, msec now, struct assignment *assignment, struct outbox *out)
 {
 	const struct open_record *first = assignment->first;
@@ -230,6 +238,7 @@ static void send_given(struct subscription *worker, msec now, struct assignment 
 		.is_late = true,
 		.stamp = &first->stamp};
 
+	report_fields(worker, now, out); /* the member may exit after these records */
 	worker->turn = ++worker->crew->turns;
 	worker->reached = first->offset + assignment->count;
 	(void)subscription_offer(worker, now, &offer, out);
@@ -466,6 +475,9 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 		crew_make_ready(crew, crew_record_of(crew->account->keys.released.next));
 	due = crew_leases_grant(crew, now, out);
 	due = msec_min(due, deliver(crew, now, out));
+	if (crew->survey.records > 0)
+		LIST_EACH_OF (struct subscription, worker, member_place, &crew->members)
+			report_fields(worker, now, out);
 	crew_memory_settle(crew);
 	group_delay_update(&crew->account->delay, now, crew->held > 0 || !list_is_empty(&crew->resting));
 	crew_note_cursor(crew);

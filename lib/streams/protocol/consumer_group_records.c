@@ -116,9 +116,10 @@ struct open_record *crew_open_next(struct crew *crew, msec now)
 	struct open_record *next = NULL;
 
 	while (next == NULL && !crew_is_at_limit(crew) && crew_may_advance(crew) && fetch(crew)) {
-		struct bytes encoded;
+		struct bytes encoded, record = record_cursor_peek(&crew->fresh, &encoded);
 
-		if (criteria_match(crew->account->criteria, record_cursor_peek(&crew->fresh, &encoded))) {
+		field_survey_add(&crew->survey, account->criteria, record);
+		if (criteria_match(account->criteria, record)) {
 			struct open_record *open = account_open(account, account->cursor, encoded);
 
 			copy_stamp(open, &crew->fresh);

@@ -105,13 +105,17 @@ void leader_set_forms(struct producer *producer, msec now, struct form_span form
 	send_forms(&producer->peekers, now, out);
 }
 
-enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish)
+enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish,
+	struct bytes criteria)
 {
+	uint64_t stored = (group_mode_is_default(&wish->mode) ? 0 : SKILL_GATE) |
+		(wish->room > 0 ? criteria_needs(criteria) : 0);
+
 	if (link->skills == 0 && wish->has_intro)
 		return ERROR_UNKNOWN_PEER; /* its catalog entry has not arrived */
 	if (!wish->has_intro || !(link->skills & SKILL_REPLICATED))
 		return ERROR_OLDER_RELEASE;
-	if (!producer->allows_modes && !group_mode_is_default(&wish->mode))
+	if ((stored & ~producer->storable) != 0)
 		return ERROR_NEWER_RELEASE;
 	/* A former host that has just returned must not draw consumers away from the restored stream. */
 	if (wish->intro.run >> 32 > producer->run >> 32 &&
@@ -146,9 +150,9 @@ static void drop_deleted(struct account *group, uint64_t first)
 	}
 }
 
-void leader_allow_modes(struct producer *producer, bool is_allowed)
+void leader_set_capabilities(struct producer *producer, uint64_t skills)
 {
-	producer->allows_modes = is_allowed;
+	producer->storable = skills;
 }
 
 void leader_set_cache(struct producer *producer, size_t size)

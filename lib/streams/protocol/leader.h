@@ -27,8 +27,8 @@ struct stored_group {
 
 /* Like producer_write, for the next committed records. They have one stamp. */
 void leader_write(struct producer *producer, msec now, struct supply batch, struct outbox *out);
-/* Whether checkpoints with a mode can be committed. Until then, a member with a mode gets ERROR_OLDER_RELEASE. */
-void leader_allow_modes(struct producer *producer, bool is_allowed);
+/* Those that checkpoints may need. A member whose mode or filter needs another gets ERROR_OLDER_RELEASE. */
+void leader_set_capabilities(struct producer *producer, uint64_t skills);
 void leader_set_cache(struct producer *producer, size_t size); /* replaces options.keep; bytes, above 0 */
 /* Charges the memory for consumers to this account, which is borrowed. Call it before there is a consumer or a group. */
 void leader_set_account(struct producer *producer, struct memory_account *account);

@@ -2,6 +2,7 @@
 #include "streams/protocol/persisted_log.h"
 
 #include "core/base/minmax.h"
+#include "streams/ledger/ledger_filters.h"
 #include "streams/protocol/streams_internal.h"
 
 #include "core/base/check.h"
@@ -136,6 +137,7 @@ void past_begin(struct producer *producer, const struct past *from)
 	ledger_init(&producer->ledger, from->first, from->next);
 	if (!ledger_decode(&producer->ledger, from->offsets) || !from->was_clean)
 		ledger_mark_all(&producer->ledger);
+	ledger_filters_decode(&producer->ledger, from->filters);
 	producer->start_offset = ledger_first_unfinished(&producer->ledger);
 	producer->start_succession = succession_copy(&producer->ledger.succession);
 	crews_restore(producer, producer->started_at);
@@ -324,6 +326,11 @@ void past_note_stop(struct producer *producer)
 void producer_encode_offsets(const struct producer *producer, struct buffer *out)
 {
 	ledger_encode(&producer->ledger, out);
+}
+
+void producer_encode_filters(const struct producer *producer, struct buffer *out)
+{
+	ledger_filters_encode(&producer->ledger, out);
 }
 
 void producer_limit_offsets(struct producer *producer, size_t bytes)

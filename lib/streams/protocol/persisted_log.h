@@ -31,12 +31,14 @@ struct past {
 	const struct stream_run *run; /* the last run is the one that starts now, at `next` */
 	size_t runs;
 	struct bytes offsets;   /* from producer_encode_offsets; see persisted_offsets_are_valid */
+	struct bytes filters;   /* from producer_encode_filters; may be damaged or out of date */
 	bool was_clean;         /* `places` was stored after producer_shut_down; otherwise unfinished records are marked */
 	bool is_spool;          /* there is no retention, so finished records are deleted */
 };
 
 /* Appends the ledger for the next start. It changes with every acknowledgement. */
 void producer_encode_offsets(const struct producer *producer, struct buffer *out);
+void producer_encode_filters(const struct producer *producer, struct buffer *out); /* see ledger_filters.h */
 /* A new group that would make that output longer than `bytes` is refused with ERROR_NO_CAPACITY. 0: no limit, as at first. */
 void producer_limit_offsets(struct producer *producer, size_t bytes);
 /* With options.stores_groups: the number of groups that this run has created. When offsets that include the first `count` of

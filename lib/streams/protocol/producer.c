@@ -10,6 +10,7 @@
  * `full` > 0, and stays true until PRODUCER_ROOM was put for its owner; nobody is in line while there is a place; the tally of a subscription counts
  * batches written since it started.
  */
+#include "streams/ledger/ledger_filters.h"
 #include "streams/protocol/streams_internal.h"
 
 #include "core/base/check.h"
@@ -579,6 +580,8 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 		hold(producer, now + HOLD_MAX, link, &probed);
 		return;
 	}
+	if (verdict.allowed && producer->past != NULL)
+		ledger_filters_restore(&producer->ledger, wish->criteria);
 	if (verdict.allowed && producer_seek(producer, now, link, wish))
 		return;
 	if (verdict.allowed && wish->peeks) {

@@ -13,6 +13,20 @@
 
 #include <string.h>
 
+static void survey_fields(struct subscription *subscription, msec now, struct bytes records, bool is_queued, struct outbox *out)
+{
+	struct bytes record;
+
+	while (records_next(&records, &record))
+		field_survey_add(&subscription->survey, subscription->criteria, record);
+	struct blob *report = subscription_report_fields(subscription, subscription->survey);
+
+	if (report != NULL && is_queued)
+		subscription_queue(subscription, report);
+	else if (report != NULL)
+		subscription_send(subscription, now, report, out);
+}
+
 /* A filtered subscriber needs its own message, digest and tally. */
 bool producer_send_picked(struct subscription *subscription, msec now, const struct record_run *piece, const struct offer *how,
 	struct outbox *out)
@@ -23,6 +37,7 @@ bool producer_send_picked(struct subscription *subscription, msec now, const str
 	struct offer offer = *how;
 	bool accepted;
 
+	survey_fields(subscription, now, piece->records, how->is_queued, out);
 	picking_by_criteria(picking, subscription->criteria, piece->records, piece->count);
 	if (picking->count == 0) {
 		subscription->skipped += piece->count;

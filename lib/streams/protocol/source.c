@@ -423,7 +423,8 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	if ((source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) ||
 		(!group_mode_is_default(&source->consumer->options.mode) && !(source->skills & SKILL_ORDER)) ||
 		(source->consumer->options.from.kind == ORIGIN_LAST && !(source->skills & SKILL_ABOUT)) ||
-		(source->consumer->options.peeks && !(source->skills & SKILL_PEEKING))) {
+		(criteria_needs(source->consumer->options.criteria) & ~source->skills) != 0 ||
+		((source->consumer->options.peeks || source_seeks_limit(source)) && !(source->skills & SKILL_PEEKING))) {
 		source_give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
@@ -575,6 +576,13 @@ static void move_to(struct source *source, uint64_t next)
 		source_advance(source, next);
 }
 
+static void take_limit(struct source *source, msec now, uint64_t offset, struct outbox *out)
+{
+	source->read->limit = offset < INT64_MAX ? offset : INT64_MAX;
+	close_link(source, ERROR_CANCELLED, out);
+	source_connect(source, now, out);
+}
+
 /* STARTED, or PLACED from a producer that remembers: it goes on where we stopped. */
 static enum error take_started(struct source *source, msec now, const struct stream_message *message, struct outbox *out)
 {
@@ -589,6 +597,10 @@ static enum error take_started(struct source *source, msec now, const struct str
 		return ERROR_MALFORMED;
 	if (source->has_accounting != source->has_session)
 		return ERROR_MALFORMED;
+	if (source_seeks_limit(source)) {
+		take_limit(source, now, message->sequence, out);
+		return OK;
+	}
 	/* STARTED has no run, so only a smaller offset shows a restart. */
 	if (is_same && message->sequence < source->next)
 		succession = READ_UNRELATED;
@@ -599,6 +611,9 @@ static enum error take_started(struct source *source, msec now, const struct str
 	source->started = now;
 	stream_tally_init(&source->tally);
 	log_event_of(source, now, "source-started", 0, OK);
+	/* An older producer sends no FIELDS, and its records may have any field. */
+	if (!(source->skills & SKILL_V0_7))
+		source->consumer->survey.found = UINT8_MAX;
 	fact = source_put_fact(source, CONSUMER_SUBSCRIBED);
 	fact->sequence = is_crew ? 0 : message->sequence;
 	fact->run = message->run;
@@ -716,6 +731,10 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 		source->about = arrival->message->about;
 		return OK;
 	}
+	if (arrival->message->kind == STREAM_FIELDS && source->consumer->options.wants_about) {
+		field_survey_merge(&source->consumer->survey, arrival->message->survey);
+		return OK;
+	}
 	if (source_is_repeating_end(source))
 		return take_repeated(source, now, arrival->message, out);
 	switch (arrival->message->kind) {
@@ -768,6 +787,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_SPARE:
 	case STREAM_GROW:
 	case STREAM_ABOUT:
+	case STREAM_FIELDS:
 		break;
 	}
 	return ERROR_MALFORMED;

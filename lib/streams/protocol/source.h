@@ -19,6 +19,8 @@ struct consumer {
 	bool is_stopped;           /* see consumer_stop */
 	struct read_states reads;
 	enum replication replication;
+	struct criteria *criteria; /* decoded from the options; NULL: none */
+	struct field_survey survey; /* merged from all producers */
 	struct list leased;        /* see member_lease.c */
 };
 
@@ -129,7 +131,10 @@ void source_put_oversized(struct source *source, uint64_t offset, uint64_t size)
 /* Reports a gap before the offsets that the message covers. Returns false if some of them were received before. */
 bool source_check_gap(struct source *source, msec now, const struct stream_message *message);
 void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
-void source_send_request(const struct source *source, msec now, struct outbox *out); /* source_request.c */
+
+/* source_request.c */
+void source_send_request(const struct source *source, msec now, struct outbox *out);
+bool source_seeks_limit(const struct source *source); /* its next or current link only looks up the offset of LIMIT_AGE */
 
 void source_give_up(struct source *source, msec now, enum error reason, struct outbox *out); /* closes its link, and retries */
 

@@ -1,5 +1,8 @@
 /*
  * source_request.c - the messages with which a source asks for a subscription.
+ *
+ * A consumer with LIMIT_AGE first peeks at an empty range that starts at this age. The answer has the offset, which then
+ * becomes its limit. So the limit is looked up once, and the producer needs no message for it.
  */
 #include "streams/protocol/source.h"
 
@@ -26,10 +29,8 @@ static struct blob *make_request(const struct source *source)
 }
 
 /* The message carries an age instead of a time, because clocks differ. */
-static struct blob *make_since(const struct consumer *consumer, msec now)
+static struct blob *make_since(const struct consumer *consumer, msec now, struct origin from)
 {
-	struct origin from = consumer->options.from;
-
 	if (from.kind == ORIGIN_AGE)
 		from.value += (uint64_t)(now - consumer->since);
 	return stream_wire_since(from);
@@ -51,7 +52,9 @@ static struct blob *make_intro(const struct source *source, msec now)
 
 	if (options->label != NULL)
 		intro.label = bytes_of_text(options->label);
-	if (options->to.kind == LIMIT_END && read->limit <= INT64_MAX)
+	if (source_seeks_limit(source))
+		intro.to = (struct stream_limit){LIMIT_OFFSET, 0};
+	else if (options->to.kind == LIMIT_AGE || (options->to.kind == LIMIT_END && read->limit <= INT64_MAX))
 		intro.to = (struct stream_limit){LIMIT_OFFSET, read->limit};
 	return stream_wire_intro(&intro);
 }
@@ -68,12 +71,31 @@ static void send_others(const struct source *source, struct outbox *out)
 	buffer_fini(&list);
 }
 
+bool source_seeks_limit(const struct source *source)
+{
+	return source->consumer->options.to.kind == LIMIT_AGE && source->read->limit > INT64_MAX;
+}
+
+static void seek_limit(const struct source *source, msec now, struct outbox *out)
+{
+	const struct consumer *consumer = source->consumer;
+
+	outbox_send(out, source->link->id, make_since(consumer, now, (struct origin){ORIGIN_AGE, consumer->options.to.offset}));
+	outbox_send(out, source->link->id, stream_wire_peek());
+	outbox_send(out, source->link->id,
+		stream_wire_attach(&consumer->options.stream, bytes_of(NULL, 0), &(struct reader_claim){.key = consumer->key}));
+}
+
 void source_send_request(const struct source *source, msec now, struct outbox *out)
 {
 	if (source->has_accounting)
 		outbox_send(out, source->link->id, make_intro(source, now));
+	if (source_seeks_limit(source)) {
+		seek_limit(source, now, out);
+		return;
+	}
 	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
-		outbox_send(out, source->link->id, make_since(source->consumer, now));
+		outbox_send(out, source->link->id, make_since(source->consumer, now, source->consumer->options.from));
 	if (source->consumer->options.wants_about && (source->skills & SKILL_ABOUT))
 		outbox_send(out, source->link->id, stream_wire_describe());
 	if (!group_mode_is_default(&source->consumer->options.mode))

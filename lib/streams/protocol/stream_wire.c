@@ -59,6 +59,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_SPARE] = 1,
 		[STREAM_COMPRESSED] = 4,
 		[STREAM_GROW] = 2,
+		[STREAM_FIELDS] = 3,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -278,6 +279,11 @@ struct blob *stream_wire_about(const struct stream_about *about)
 	cbor_put_bool(&out, about->has_group);
 	cbor_put_bool(&out, about->is_spool);
 	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_fields(struct field_survey survey)
+{
+	return of_numbers(STREAM_FIELDS, (uint64_t[]){survey.records, survey.found});
 }
 
 struct blob *stream_wire_mode(const struct group_mode *mode)
@@ -609,7 +615,7 @@ static void decode_intro(struct cbor *in, struct stream_intro *intro)
 		cbor_fail(in);
 }
 
-/* The messages of SKILL_ACCOUNTING, DAMAGED and ABOUT. */
+/* The messages of SKILL_ACCOUNTING, DAMAGED, ABOUT and FIELDS. */
 static void decode_accounting(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_INTRO) {
@@ -629,6 +635,9 @@ static void decode_accounting(struct cbor *in, struct stream_message *message)
 		message->about.end = cbor_uint(in);
 		message->about.has_group = cbor_bool(in);
 		message->about.is_spool = cbor_bool(in);
+	} else if (message->kind == STREAM_FIELDS) {
+		message->survey.records = (uint8_t)cbor_uint_up_to(in, UINT8_MAX);
+		message->survey.found = (uint8_t)cbor_uint_up_to(in, UINT8_MAX);
 	} else if (message->kind == STREAM_DAMAGED) {
 		message->sequence = cbor_uint_up_to(in, INT64_MAX);
 		message->count = cbor_uint_up_to(in, INT64_MAX);
@@ -763,6 +772,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_EXPOSED:
 	case STREAM_DAMAGED:
 	case STREAM_ABOUT:
+	case STREAM_FIELDS:
 		decode_accounting(in, message);
 		break;
 	}

@@ -7,6 +7,7 @@
 #include "core/base/blob.h"
 #include "core/base/id.h"
 #include "streams/protocol/member_lease.h"
+#include "streams/records/field_survey.h"
 #include "mesh/tickets/peer_rule.h"
 #include "core/wire/stamp.h"
 
@@ -47,7 +48,8 @@ enum stream_message_kind {
 	STREAM_ABOUT = 34,
 	STREAM_SPARE = 35,
 	STREAM_COMPRESSED = 36,
-	STREAM_GROW = 37
+	STREAM_GROW = 37,
+	STREAM_FIELDS = 38
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -137,6 +139,7 @@ struct stream_message {
 	struct bytes others;       /* OTHERS, which also has `stream`: whole items of roll_call_list; borrowed */
 	uint64_t position;         /* EXPOSED: an offset, or from a group member a count as in TAKEN */
 	struct stream_about about; /* ABOUT */
+	struct field_survey survey; /* FIELDS */
 	struct group_mode mode;    /* MODE */
 	struct lease_grant grant;  /* LEASE; RENEW: only `from` */
 	struct bytes carried;      /* RENEW; borrowed */
@@ -162,6 +165,7 @@ struct blob *stream_wire_peek(void);
 struct blob *stream_wire_describe(void);
 struct blob *stream_wire_spare(void);
 struct blob *stream_wire_about(const struct stream_about *about);
+struct blob *stream_wire_fields(struct field_survey survey);
 struct blob *stream_wire_mode(const struct group_mode *mode);
 struct blob *stream_wire_renew(msec time, struct bytes carried);
 struct blob *stream_wire_lease(const struct lease_grant *grant);

@@ -145,9 +145,10 @@ static enum access_verb verb_of(const struct wish *wish)
 }
 
 /* An older consumer prints a warning only for ERROR_NOT_ALLOWED. */
-static enum error check_capability(struct producer *producer, const struct stream_link *link, const struct wish *wish)
+static enum error check_capability(struct producer *producer, const struct stream_link *link, const struct wish *wish,
+	struct bytes criteria)
 {
-	enum error reason = producer->options.is_leader ? leader_refusal(producer, link, wish) : OK;
+	enum error reason = producer->options.is_leader ? leader_refusal(producer, link, wish, criteria) : OK;
 
 	if (reason != ERROR_OLDER_RELEASE)
 		return reason;
@@ -215,7 +216,7 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 	else if (!may(link, verb_of(&wish), producer->options.name))
 		refusal.reason = ERROR_NO_PERMISSION;
 	else
-		refusal.reason = check_capability(producer, link, &wish);
+		refusal.reason = check_capability(producer, link, &wish, message->criteria);
 	wish.peeks |= producer != NULL && wish.room == 0 &&
 		(producer->options.is_leader || (wish.spares_spool && producer->past != NULL && producer->past->is_spool));
 	if (refusal.reason == OK && message->criteria.size > 0 && criteria_new(message->criteria, &wish.criteria) != OK)
@@ -237,7 +238,7 @@ static void learn_skills(struct source *source, const struct link *opened)
 	const struct catalog *catalog = source->consumer->streams->catalog;
 
 	if (source->leaders != NULL) {
-		source->skills = SKILL_PEEKING | (opened->skills & (SKILL_ORDER | SKILL_ABOUT | SKILL_V0_6));
+		source->skills = SKILL_PEEKING | (opened->skills & (SKILL_ORDER | SKILL_ABOUT | SKILL_V0_6 | SKILL_V0_7));
 		source->remembers = source->has_accounting = true;
 		return;
 	}

@@ -77,6 +77,10 @@
  *
  *     C -> P  GROW      [37, room_max]             between INTRO and JOIN; see ledger/member_credit.h
  *
+ * With SKILL_V0_7, to a consumer that has sent DESCRIBE:
+ *
+ *     P -> C  FIELDS    [38, count, found]         see records/field_survey.h
+ *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is
  * BLAKE3(C(records of batch 1) || C(records of batch 2) || ...): a batch is hashed once, however many read it. C is XXH3
  * (checksum.h): TLS has authenticated every byte already, and BLAKE3 of all of them was a fifth of the work at either end.

@@ -25,6 +25,7 @@
 #include "streams/ledger/checkpoint.h"
 #include "streams/ledger/ledger.h"
 #include "streams/ledger/member_credit.h"
+#include "streams/records/field_survey.h"
 #include "streams/records/picking.h"
 #include "streams/protocol/stream_tally.h"
 #include "streams/protocol/stream_wire.h"
@@ -212,7 +213,7 @@ struct producer {
 	struct memory_account *memory;         /* see leader_set_account; NULL: nothing is charged */
 	struct memory_claim fixed_claim;
 	msec written_at, swept_at;             /* see leader_memory.c */
-	bool allows_modes;                     /* see leader_allow_modes */
+	uint64_t storable;                     /* see leader_set_capabilities */
 	bool ended;
 };
 
@@ -295,6 +296,8 @@ struct subscription {
 	enum group_progress progress;          /* as that function has last reported it */
 	struct stream_tally tally;
 	struct criteria *criteria;             /* NULL: everything */
+	struct field_survey survey;            /* a plain consumer: of the records that were filtered for it */
+	struct field_survey reported;          /* in the last FIELDS */
 	uint64_t skipped;                      /* records before `producer->next` that it did not ask for or skips, since its last message */
 	uint64_t dropped;
 	struct ranges finished;                /* peeks: the records that it skips, because every reader was done with them */
@@ -552,6 +555,7 @@ struct crew {
 	uint64_t turns;                        /* messages with records so far */
 	struct pace pace;
 	msec reclaim_until;                    /* after a restart, delivery waits this long for members that held records */
+	struct field_survey survey;            /* of the records that were filtered for it */
 	uint64_t expired, expired_reported;    /* records that were dropped before delivery */
 	struct backlog_size size;              /* see producer_set_backlog_size */
 	struct stream_timer timer;             /* delivery can go on; or, without workers: nobody waits for them any more */
@@ -670,7 +674,8 @@ bool crew_lease_allows(const struct subscription *worker, msec now); /* a new re
 
 /* ---- replicated streams: leader.c, leader_groups.c ---- */
 
-enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish); /* or OK */
+enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish,
+	struct bytes criteria); /* or OK */
 struct beginning leader_start_offset(const struct producer *producer, const struct wish *wish);
 void leader_note_served(struct producer *producer, const struct wish *wish);
 bool leader_was_rolled_back(const struct producer *producer, const struct wish *wish); /* since this consumer has read */
@@ -713,6 +718,8 @@ bool subscription_holds_up(const struct subscription *subscription);   /* it is 
 /* message: taken. */
 void subscription_send(struct subscription *subscription, msec now, struct blob *message, struct outbox *out);
 void subscription_queue(struct subscription *subscription, struct blob *message); /* taken; subscription_push follows */
+/* Returns a FIELDS message that the caller must send, or NULL if the subscriber needs none. */
+struct blob *subscription_report_fields(struct subscription *subscription, struct field_survey survey);
 /* Sends or queues a message with records; kept. false: it was left out, because the subscriber is too slow. */
 struct offer {
 	struct blob *message;

@@ -297,6 +297,15 @@ void subscription_queue(struct subscription *subscription, struct blob *message)
 	enqueue(subscription, &(struct queued){.message = message});
 }
 
+struct blob *subscription_report_fields(struct subscription *subscription, struct field_survey survey)
+{
+	if (!field_survey_is_news(survey, subscription->reported) || !subscription->link->wants_about ||
+		!(subscription->link->skills & SKILL_V0_7))
+		return NULL;
+	subscription->reported = survey;
+	return stream_wire_fields(survey);
+}
+
 static bool queue_takes(const struct subscription *subscription, const struct offer *offer)
 {
 	if (queue_is_empty(&subscription->queue))

@@ -4,17 +4,21 @@
 #include "streams/records/criteria.h"
 
 #include "core/base/check.h"
+#include "core/base/id.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
+#include "streams/records/decimal.h"
 #include "streams/records/json_field.h"
+#include "streams/records/wildcard.h"
 #include "core/wire/cbor.h"
 #include "core/wire/json_scan.h"
+#include "core/wire/skill.h"
 
 #include <string.h>
 
 struct criteria {
 	size_t count;
-	struct criterion criterion[CRITERIA_MAX];
+	struct criterion criterion[CRITERIA_MAX];   /* sorted, without duplicates */
 	size_t size;               /* of: */
 	uint8_t encoded[];
 };
@@ -26,7 +30,7 @@ enum error criteria_encode(const struct criterion *criterion, size_t count, stru
 	ASSERT(count > 0 && count <= CRITERIA_MAX);
 	cbor_put_array(out, count);
 	for (size_t i = 0; i < count; i++) {
-		bool has_path = criterion[i].kind == CRITERION_FIELD;
+		bool has_path = criterion[i].kind != CRITERION_PREFIX;
 
 		cbor_put_array(out, has_path ? 3 : 2);
 		cbor_put_uint(out, criterion[i].kind);
@@ -44,8 +48,8 @@ static void decode_one(struct cbor *in, struct criterion *criterion)
 
 	if (kind == CRITERION_PREFIX && fields == 2) {
 		criterion->kind = CRITERION_PREFIX;
-	} else if (kind == CRITERION_FIELD && fields == 3) {
-		criterion->kind = CRITERION_FIELD;
+	} else if (kind >= CRITERION_FIELD && kind <= CRITERION_WILDCARD && fields == 3) {
+		criterion->kind = (enum criterion_kind)kind;
 		criterion->path = cbor_bytes(in);
 		if (criterion->path.size == 0)
 			cbor_fail(in);
@@ -53,6 +57,28 @@ static void decode_one(struct cbor *in, struct criterion *criterion)
 		cbor_fail(in);
 	}
 	criterion->value = cbor_bytes(in);
+	if (kind == CRITERION_WILDCARD && criterion->value.size > WILDCARD_SIZE_MAX)
+		cbor_fail(in);
+}
+
+static int compare_one(const struct criterion *a, const struct criterion *b)
+{
+	int order = a->kind != b->kind ? (int)a->kind - (int)b->kind : bytes_compare(a->path, b->path);
+
+	return order != 0 ? order : bytes_compare(a->value, b->value);
+}
+
+static void insert(struct criteria *criteria, const struct criterion *one)
+{
+	struct criterion *at = criteria->criterion, *end = at + criteria->count;
+
+	while (at < end && compare_one(at, one) < 0)
+		at++;
+	if (at < end && compare_one(at, one) == 0)
+		return;
+	memmove(at + 1, at, (size_t)(end - at) * sizeof *at);
+	*at = *one;
+	criteria->count++;
 }
 
 enum error criteria_new(struct bytes encoded, struct criteria **out)
@@ -66,9 +92,12 @@ enum error criteria_new(struct bytes encoded, struct criteria **out)
 	memcpy(criteria->encoded, encoded.data, encoded.size);
 	criteria->size = encoded.size;
 	cbor_init(&in, bytes_of(criteria->encoded, encoded.size));
-	criteria->count = cbor_array(&in, CRITERIA_MAX);
-	for (size_t i = 0; i < criteria->count; i++)
-		decode_one(&in, &criteria->criterion[i]);
+	for (size_t left = cbor_array(&in, CRITERIA_MAX); left > 0; left--) {
+		struct criterion one = {.kind = CRITERION_PREFIX};
+
+		decode_one(&in, &one);
+		insert(criteria, &one);
+	}
 	if (cbor_end(&in) != OK || criteria->count == 0) {
 		memory_free(criteria);
 		return ERROR_MALFORMED;
@@ -107,23 +136,56 @@ static bool excludes_field(const struct criterion *one, const struct criterion *
 {
 	if (one->kind == CRITERION_PREFIX)
 		return !may_start_object(one->value);
-	return bytes_equal(one->path, field->path) && !bytes_equal(one->value, field->value);
+	return one->kind == CRITERION_FIELD && field->kind == CRITERION_FIELD && bytes_equal(one->path, field->path) &&
+		!bytes_equal(one->value, field->value);
 }
 
 const struct criterion *criteria_find_conflict(const struct criterion *criterion, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
 		for (size_t k = 0; k < count; k++)
-			if (criterion[k].kind == CRITERION_FIELD && excludes_field(&criterion[i], &criterion[k]))
+			if (criterion[k].kind != CRITERION_PREFIX && criterion[k].kind != CRITERION_NOT_EQUAL &&
+				excludes_field(&criterion[i], &criterion[k]))
 				return &criterion[i];
 	return NULL;
 }
 
+static bool is_in_order(const struct criterion *criterion, enum json_scalar type, struct bytes text)
+{
+	enum criterion_kind kind = criterion->kind;
+	struct decimal bound, number;
+	bool is_numeric = decimal_parse(criterion->value, &bound);
+
+	if (is_numeric ? !decimal_parse(text, &number) : type != JSON_SCALAR_STRING)
+		return false;
+	int order = is_numeric ? decimal_compare(&number, &bound) : bytes_compare(text, criterion->value);
+
+	if (order == 0)
+		return kind == CRITERION_AT_MOST || kind == CRITERION_AT_LEAST;
+	return (order < 0) == (kind == CRITERION_LESS || kind == CRITERION_AT_MOST);
+}
+
+static bool matches_scalar(const struct criterion *criterion, struct bytes record)
+{
+	struct buffer scratch = {0};
+	struct bytes text;
+	enum json_scalar type = json_field_scalar(record, criterion->path, &scratch, &text);
+	bool is_match = type != JSON_SCALAR_NONE &&
+		(criterion->kind == CRITERION_WILDCARD ? wildcard_match(criterion->value, text) : is_in_order(criterion, type, text));
+
+	buffer_fini(&scratch);
+	return is_match;
+}
+
 static bool matches(const struct criterion *criterion, struct bytes record)
 {
-	if (criterion->kind == CRITERION_FIELD)
-		return json_field_equals(criteria_skip_bom(record), criterion->path, criterion->value);
-	return begins_with(record, criterion->value) || begins_with(criteria_skip_bom(record), criterion->value);
+	struct bytes content = criteria_skip_bom(record);
+
+	if (criterion->kind == CRITERION_PREFIX)
+		return begins_with(record, criterion->value) || begins_with(content, criterion->value);
+	if (criterion->kind == CRITERION_FIELD || criterion->kind == CRITERION_NOT_EQUAL)
+		return json_field_equals(content, criterion->path, criterion->value) == (criterion->kind == CRITERION_FIELD);
+	return matches_scalar(criterion, content);
 }
 
 struct bytes criteria_bytes(const struct criteria *criteria)
@@ -140,11 +202,55 @@ struct criteria *criteria_copy(const struct criteria *criteria)
 	return copy;
 }
 
+size_t criteria_count(const struct criteria *criteria)
+{
+	return criteria != NULL ? criteria->count : 0;
+}
+
+const struct criterion *criteria_at(const struct criteria *criteria, size_t index)
+{
+	ASSERT(index < criteria_count(criteria));
+	return &criteria->criterion[index];
+}
+
+int criteria_compare(const struct criteria *a, const struct criteria *b)
+{
+	int order = (int)criteria_count(a) - (int)criteria_count(b);
+
+	for (size_t i = 0; order == 0 && i < criteria_count(a); i++)
+		order = compare_one(criteria_at(a, i), criteria_at(b, i));
+	return order;
+}
+
 bool criteria_equal(const struct criteria *a, const struct criteria *b)
 {
-	if (a == NULL || b == NULL)
-		return a == b;
-	return a->size == b->size && memcmp(a->encoded, b->encoded, a->size) == 0;
+	return criteria_compare(a, b) == 0;
+}
+
+uint64_t criteria_needs(struct bytes encoded)
+{
+	struct criteria *criteria = NULL;
+	bool is_new = criteria_new(encoded, &criteria) == OK && criteria->criterion[criteria->count - 1].kind > CRITERION_FIELD;
+
+	criteria_free(criteria);
+	return is_new ? SKILL_V0_7 : 0;
+}
+
+struct criteria *criteria_placeholder(const struct criteria *criteria)
+{
+	struct buffer sorted = {0}, encoded = {0};
+	struct criteria *placeholder = NULL;
+	enum error error = criteria_encode(criteria->criterion, criteria->count, &sorted);
+	struct id hash = id_hash(buffer_bytes(&sorted));
+
+	if (error == OK)
+		error = criteria_encode(&(struct criterion){.kind = CRITERION_PREFIX, .value = bytes_of(hash.byte, ID_SIZE)}, 1, &encoded);
+	if (error == OK)
+		error = criteria_new(buffer_bytes(&encoded), &placeholder);
+	ASSERT(error == OK);
+	buffer_fini(&sorted);
+	buffer_fini(&encoded);
+	return placeholder;
 }
 
 bool criteria_match(const struct criteria *criteria, struct bytes record)

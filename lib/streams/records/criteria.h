@@ -2,7 +2,7 @@
  * criteria.h - which records of a stream a subscriber wants. The consumer writes them into its SUBSCRIBE, and the producer
  * reads and applies them, so that unwanted records never travel.
  *
- *     [[1, prefix], [2, path, value], ...]      all of them have to hold
+ *     [[1, prefix], [kind, path, value], ...]      all of them have to hold
  */
 #ifndef STREAMS_CRITERIA_H
 #define STREAMS_CRITERIA_H
@@ -15,7 +15,15 @@
 
 enum criterion_kind {
 	CRITERION_PREFIX = 1,      /* the record begins with `value` */
-	CRITERION_FIELD = 2        /* json_field_equals(record, path, value); neither is empty */
+	CRITERION_FIELD = 2,       /* json_field_equals(record, path, value); the path is not empty */
+	/* The following need SKILL_V0_7. */
+	CRITERION_NOT_EQUAL = 3,   /* CRITERION_FIELD does not hold; only this kind matches a record without the field */
+	/* If `value` is a number (decimal.h), the field must spell one too. Otherwise it must be a string, and bytes are compared. */
+	CRITERION_LESS = 4,
+	CRITERION_AT_MOST = 5,
+	CRITERION_GREATER = 6,
+	CRITERION_AT_LEAST = 7,
+	CRITERION_WILDCARD = 8     /* the text of json_field_scalar matches the pattern `value` (wildcard.h) */
 };
 
 struct criterion {
@@ -39,7 +47,18 @@ void criteria_free(struct criteria *criteria);   /* NULL is fine */
 struct criteria *criteria_copy(const struct criteria *criteria);  /* NULL gives NULL */
 struct bytes criteria_bytes(const struct criteria *criteria);     /* encoded, borrowed; NULL gives none */
 
-bool criteria_equal(const struct criteria *a, const struct criteria *b);   /* NULL: everything */
+/* These treat the conditions as a set, which is sorted by kind, path and value. NULL is the empty set. */
+size_t criteria_count(const struct criteria *criteria);
+const struct criterion *criteria_at(const struct criteria *criteria, size_t index);
+int criteria_compare(const struct criteria *a, const struct criteria *b);   /* as memcmp */
+bool criteria_equal(const struct criteria *a, const struct criteria *b);
+
+uint64_t criteria_needs(struct bytes encoded);   /* the capabilities that decoding needs; 0 if it is empty or malformed */
+/*
+ * Returns a new filter that version 0.6 can decode, to store in place of one that it cannot. It has a hash of the set, and
+ * matches no real record.
+ */
+struct criteria *criteria_placeholder(const struct criteria *criteria);
 
 bool criteria_match(const struct criteria *criteria, struct bytes record);   /* NULL matches every record */
 struct bytes criteria_skip_bom(struct bytes record);   /* the record without a leading byte-order mark */

@@ -223,6 +223,37 @@ bool json_field_text(struct bytes record, struct bytes path, struct bytes *out)
 	return true;
 }
 
+/* text: has passed skip_string. */
+static void resolve_escapes(struct bytes text, struct buffer *out)
+{
+	while (text.size > 0) {
+		buffer_append(out, text_take(&text, "\\"));
+		struct json_scan scan = {text.data, text.data + text.size};
+		uint8_t character[4];
+
+		if (text.size == 0)
+			break;
+		size_t size = json_escape(&scan, character);
+		size_t used = size > 0 ? (size_t)(scan.at - text.data) : strlen("uD800");
+
+		buffer_append(out, size > 0 ? bytes_of(character, size) : bytes_of_text("\xEF\xBF\xBD"));
+		text = bytes_of(text.data + used, text.size - used);
+	}
+}
+
+enum json_scalar json_field_scalar(struct bytes record, struct bytes path, struct buffer *scratch, struct bytes *out)
+{
+	if (!json_field_text(record, path, out))
+		return JSON_SCALAR_NONE;
+	if (out->data[-1] != '"')
+		return out->data[0] == '{' || out->data[0] == '[' ? JSON_SCALAR_NONE : JSON_SCALAR_LITERAL;
+	if (text_has(*out, '\\')) {
+		resolve_escapes(*out, scratch);
+		*out = buffer_bytes(scratch);
+	}
+	return JSON_SCALAR_STRING;
+}
+
 bool json_field_is_whole_object(struct bytes record)
 {
 	record = text_trim(record, TEXT_SPACE);

@@ -23,6 +23,10 @@ void json_field_decode(struct bytes record, struct bytes path, struct buffer *ou
 
 /* Finds that value as it is written, without the quotes of a string. false: the member is missing or unreadable. */
 bool json_field_text(struct bytes record, struct bytes path, struct bytes *out);
+enum json_scalar { JSON_SCALAR_NONE, JSON_SCALAR_STRING, JSON_SCALAR_LITERAL }; /* NONE: missing, an object or an array */
+
+/* As json_field_text, but resolves escapes; half a surrogate pair becomes U+FFFD. *out may point into `scratch`, which is empty. */
+enum json_scalar json_field_scalar(struct bytes record, struct bytes path, struct buffer *scratch, struct bytes *out);
 /* Whether the record is one object whose strings and brackets are all closed. The rest of the syntax is not checked. */
 bool json_field_is_whole_object(struct bytes record);
 

@@ -107,6 +107,8 @@ MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_
 bool stream_command_has_compressed(const struct stream_command *command);
 /* As `needs` of state/state.h. */
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded);
+/* Appends a command that needs this marker, SKILL_V0_6 or SKILL_V0_7, and has no effect. */
+void stream_command_probe(uint64_t marker, struct buffer *out);
 bool stream_command_needs_serve(struct bytes encoded);
 bool stream_command_needs_work(struct bytes encoded);
 

@@ -126,6 +126,24 @@ bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t ter
 	return true;
 }
 
+/* The backlog reaches the journal with a delay, so a search continues there. */
+static uint64_t skip_older_backlog(const struct stream_replica *replica, uint64_t offset, struct age_limit limit)
+{
+	const struct unsynced_batch *next;
+
+	while ((next = stream_replica_backlog_at(replica, offset)) != NULL && next->range.first <= offset) {
+		struct bytes page = blob_bytes(next->page);
+		struct stream_batch batch;
+
+		if (!stream_batch_next(&page, &batch) ||
+			!retention_clock_is_older(&replica->clock,
+				(struct dated_records){offset, next->range.end, batch.written}, limit))
+			break;
+		offset = next->range.end;
+	}
+	return offset;
+}
+
 uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age)
 {
 	const struct age_limit limit = {msec_max(0, now + replica->gate.clock_ahead), age};
@@ -133,6 +151,7 @@ uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now
 		limit); /* bounds the answer, because the journal may lack records */
 	uint64_t offset = replica->options.disk->offset_at(replica->options.disk_self, extent.first, limit);
 
+	offset = skip_older_backlog(replica, u64_max(offset, extent.first), limit);
 	offset = u64_min(offset, ranges_next(&replica->damaged, extent.first).first);
 	return offset > extent.first && offset < extent.end ? offset : extent.first;
 }

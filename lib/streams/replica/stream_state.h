@@ -56,9 +56,8 @@ void stream_state_client_runs(const struct stream_summary *summary, struct strea
 /* Returns NULL unless the item is a valid summary. */
 struct stream_summary *stream_state_decode_summary(struct bytes item);
 void stream_state_free_summary(struct stream_summary *summary); /* a decoded one; accepts NULL */
-/* Whether checkpoint_has_mode holds for any consumer group among the items of STREAM_RESTORE_ITEMS. */
-bool stream_state_items_have_mode(struct bytes items);
-bool stream_state_items_have_mark(struct bytes items);
+/* The capabilities that the consumer groups and the marks among the items of STREAM_RESTORE_ITEMS need. */
+uint64_t stream_state_items_needs(struct bytes items);
 /* Appends those items with the default mode for each group, as version 0.4 can read them. */
 void stream_state_items_drop_modes(struct bytes items, struct buffer *out);
 

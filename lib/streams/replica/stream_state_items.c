@@ -5,6 +5,7 @@
 #include "streams/ledger/checkpoint.h"
 #include "streams/replica/stream_state_internal.h"
 #include "core/wire/cbor.h"
+#include "core/wire/skill.h"
 
 static struct buffer begin_item(enum stream_item_type type)
 {
@@ -150,21 +151,24 @@ static enum error restore_group(struct stream_state *state, struct bytes item)
 	return OK;
 }
 
-static bool is_group_with_mode(struct bytes item, struct stream_checkpoint *group)
+static bool is_group(struct bytes item, struct stream_checkpoint *group)
 {
-	return item.size > 0 && item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), group) == OK &&
-		checkpoint_has_mode(group->bytes);
+	return item.size > 0 && item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), group) == OK;
 }
 
-bool stream_state_items_have_mode(struct bytes items)
+uint64_t stream_state_items_needs(struct bytes items)
 {
 	struct stream_checkpoint group;
 	struct bytes item;
+	uint64_t needs = 0;
 
-	while (cbor_bytes_next(&items, &item))
-		if (is_group_with_mode(item, &group))
-			return true;
-	return false;
+	while (cbor_bytes_next(&items, &item)) {
+		if (is_group(item, &group))
+			needs |= checkpoint_needs(group.bytes);
+		else if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
+			needs |= SKILL_V0_6;
+	}
+	return needs;
 }
 
 void stream_state_items_drop_modes(struct bytes items, struct buffer *out)
@@ -176,7 +180,8 @@ void stream_state_items_drop_modes(struct bytes items, struct buffer *out)
 	while (cbor_bytes_next(&items, &item)) {
 		struct buffer encoded = {0}, changed = {0};
 
-		if (is_group_with_mode(item, &group) && checkpoint_decode(group.bytes, &checkpoint) == OK) {
+		if (is_group(item, &group) && checkpoint_has_mode(group.bytes) &&
+			checkpoint_decode(group.bytes, &checkpoint) == OK) {
 			checkpoint.mode = (struct group_mode){.order = ORDER_NONE};
 			checkpoint_encode(&checkpoint, &encoded);
 			checkpoint_records_fini(&checkpoint.records);
@@ -254,16 +259,6 @@ static enum error restore_mark(struct stream_state *state, struct bytes body)
 	struct stream_mark mark;
 
 	return stream_mark_decode(body, &mark) == OK && stream_state_put_mark(state, mark) ? OK : ERROR_MALFORMED;
-}
-
-bool stream_state_items_have_mark(struct bytes items)
-{
-	struct bytes item;
-
-	while (cbor_bytes_next(&items, &item))
-		if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
-			return true;
-	return false;
 }
 
 /* ---- the summary ---- */

@@ -513,7 +513,7 @@ static void a_busy_key_stays_within_the_pool_and_in_order(void **state)
 
 	(void)state;
 	store_records(200, 300000);
-	delivery_allow_modes(rig.replica[FIRST].delivery, true);
+	delivery_set_capabilities(rig.replica[FIRST].delivery, SKILL_GATE);
 	rig.holds_records = true;
 	consume((struct consumer_options){.room = 4, .runs_commands = true, .mode = {ORDER_BY_KEY, .field = "k"}});
 	run(3000);
@@ -534,7 +534,7 @@ static void a_group_without_members_holds_no_records(void **state)
 
 	(void)state;
 	store_records(50, 10000);
-	delivery_allow_modes(rig.replica[FIRST].delivery, true);
+	delivery_set_capabilities(rig.replica[FIRST].delivery, SKILL_GATE);
 	rig.holds_records = true;
 	struct consumer *member = consume(
 		(struct consumer_options){.room = 4, .runs_commands = true, .mode = {ORDER_BY_KEY, .field = "k"}});

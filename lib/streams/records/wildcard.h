@@ -1,0 +1,19 @@
+/*
+ * wildcard.h - matches a whole text against a shell pattern. Unlike fnmatch(3), it takes NUL bytes and ignores the locale.
+ *
+ *      *        any text             [a-z]    one of these characters
+ *      ?        one character        [!a-z]   one other character; also [^a-z]
+ *      \c       the character c
+ *
+ * Characters are UTF-8. A [ without a ], and a \ at the end, stand for themselves.
+ */
+#ifndef STREAMS_WILDCARD_H
+#define STREAMS_WILDCARD_H
+
+#include "core/base/bytes.h"
+
+#define WILDCARD_SIZE_MAX 256 /* bytes of a pattern in a filter; the worst-case time is the product of both sizes */
+
+bool wildcard_match(struct bytes pattern, struct bytes text);
+
+#endif

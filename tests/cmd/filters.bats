@@ -1,0 +1,120 @@
+#!/usr/bin/env bats
+# --where: its operators and warnings, and how spools and replicated streams store a group's filter.
+# tests/run: sanitized
+load helper
+
+RECORDS='{"n":1,"level":"debug"}
+{"n":2,"level":"error","path":"/api/users"}
+{"n":10,"level":"info","path":"/index"}
+{"n":"11"}'
+
+stop() { kill "$1" && status_of "$1"; }
+numbers() { jq -r .n "$@" | xargs; }
+peek() { mosaik-consume -W "$(scaled 60)" --peek --from begin --to end "$@" s >out 2>err; }
+selects() { peek "${@:2}" && [ "$(numbers out)" = "$1" ] && run -1 grep -e --where err; }
+member() { mosaik-consume -W "$(scaled 60)" --as g "$@"; }
+
+replica() {
+	ready mosaik-stream serve s --keep all --expect 1 --lan --data d 2>>log
+	mosaik-produce --replicated -w "$(scaled 60)" s <<<"$RECORDS"
+}
+
+spool() {
+	ready mosaik-produce --data d --follow --linger 0 s </dev/null 2>>log
+	producer=$pid
+}
+
+@test "every operator selects its records, without a warning" {
+	replica
+	selects '2 10 11' --where 'level!=debug'
+	selects '1' --where 'n<2'
+	selects '1 2' --where 'n<=2'
+	selects '10 11' --where 'n>2'
+	selects '2 10' --where 'n>=2' --where 'level>debug'
+	selects '2' --where 'path~/api/*'
+	selects '' --where 'level=fatal'
+	run -64 mosaik-consume --where '>=1' s
+}
+
+@test "the syntax of other languages stays literal, with a warning" {
+	replica
+	peek --where 'level==info'
+	grep 'second = is part of the value' err
+	peek --where '.level=info'
+	grep 'leading dot' err
+	peek --where 'level = info'
+	grep 'spaces are part' err
+	[ ! -s out ]
+}
+
+@test "a field that no record has causes one warning" {
+	replica
+	peek --where 'n>0' --where 'lvl!=debug'
+	[ "$(grep -c "no record of stream 's' has had the field 'lvl'$" err)" = 1 ]
+	seq 500 | mosaik-produce --replicated s
+	ready mosaik-consume --as g --where late=1 s >group 2>group.err
+	eventually grep -q "field 'late' so far" group.err
+	mosaik-produce --replicated s -m '{"n":0,"late":1}'
+	eventually test -s group
+	stop "$pid"
+	[ "$(grep -c "field 'late'" group.err)" = 1 ]
+	selects 0 --where late=1
+}
+
+@test "a producer without a journal reports a missing field to consumers and groups" {
+	ready mosaik-consume -e --where lvl=info s 2>plain.err
+	plain=$pid
+	ready mosaik-consume -e --as g --where lvl=info s 2>group.err
+	mosaik-produce --min-consumers 2 s <<<"$RECORDS"
+	status_of "$plain"
+	status_of "$pid"
+	grep "field 'lvl'" plain.err
+	grep "field 'lvl'" group.err
+}
+
+@test "the members of a group may give its conditions in any order" {
+	replica
+	[ "$(member -c 1 --where 'n>1' --where 'level!=debug' s | numbers)" = 2 ]
+	[ "$(member -c 1 --where 'level!=debug' --where 'n>1' s | numbers)" = 10 ]
+	run -64 member --where 'level!=debug' --where 'n>=1' s
+}
+
+@test "a spool stores a new kind of filter in its own file, and survives the loss of that file" {
+	mosaik-produce --data d --enqueue s <<<"$RECORDS"
+	spool
+	[ "$(member -c 1 --ordered --where 'level!=debug' s -- cat | numbers)" = 2 ]
+	stop "$producer"
+	grep -q debug d/*/filters
+	run -1 grep debug d/*/places
+	spool
+	run -64 member --ordered --where 'level!=info' s -- cat
+	stop "$producer"
+	grep -q debug d/*/filters
+	rm d/*/filters
+	spool
+	[ "$(member -c 2 --ordered --where 'level!=debug' s -- cat | numbers)" = '10 11' ]
+	stop "$producer"
+	grep -q debug d/*/filters
+}
+
+@test "a group's new kind of filter waits for end-upgrade, and so does its restore" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-3.tar.gz"
+	use_sample_network stored
+	export MOSAIK_TIMEOUT=$((60 * ${TEST_TIME_FACTOR:-1}))
+	ready mosaik-stream serve s --keep all --expect 1 --lan --data d 2>>log
+	mosaik-produce --replicated -w "$(scaled 60)" s <<<"$RECORDS"
+	member -c 1 --where 'n>1' s
+	mosaik-backup save saved s
+	stop "$pid"
+	ready mosaik-bootstrap --data closed --config conf --serve 'stream s2 --keep all --lan' >/dev/null 2>>log
+	mosaik-produce --replicated -w "$(scaled 60)" r <<<"$RECORDS"
+	[ "$(mosaik-consume --from begin --to end --where 'n>10' r | numbers)" = 11 ]
+	run -76 mosaik-consume --as g --where 'n>10' r
+	[[ $output == *end-upgrade* ]]
+	run -76 mosaik-backup restore saved s --into s2 -w "$(scaled 60)"
+	[ "$(mosaik-stream info s2 -o next)" = 0 ]
+	eventually mosaik-node end-upgrade -k key
+	[ "$(mosaik-consume --as g -c 1 --where 'n>10' r | numbers)" = 11 ]
+	mosaik-backup restore saved s --into s2
+	[ "$(mosaik-consume --as g -c 1 --where 'n>1' s2 | numbers)" = 10 ]
+}

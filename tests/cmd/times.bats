@@ -1,0 +1,113 @@
+#!/usr/bin/env bats
+# Times in --from, --to, rewind and trim. Each test stores one record a day, starting today.
+# tests/run: sanitized
+# shellcheck disable=SC2154  # helper.bash sets pid, and clock.bash sets shifted
+load helper
+load clock
+
+setup() {
+	setup_network
+	build_shifted
+	export MOSAIK_TIMEOUT=$((120 * ${TEST_TIME_FACTOR:-1}))
+	today=$(date +%s)
+}
+
+stop() { kill "$1" && status_of "$1"; }
+after() { date -d "@$((today + $1 * 86400 + 43200))" "${2:-+@%s}"; } # DAY [FORMAT]: half a day after its record
+reads() { "${shifted[@]}" mosaik-consume "${@:2}" s >out 2>err && [ "$(xargs <out)" = "$1" ]; }
+
+replica() { ready "${shifted[@]}" mosaik-stream serve s --keep all --expect 1 --lan --data d 2>>log; }
+
+fill_replica() {
+	for day in 0 1 2 3; do
+		[ $day = 0 ] || stop "$pid"
+		shift_days $day
+		replica
+		mosaik-produce --replicated -w "$(scaled 60)" s -m $day
+	done
+}
+
+reads_ranges() { # OPTION...
+	reads '1 2' "$@" --from -60h --to -12h
+	[ ! -s err ]
+	reads '1' "$@" --from "$(after 0)" --to "$(TZ=ABC-5:30 after 1 -Ins)"
+	reads '2 3' "$@" --from "$(TZ=ABC+8 after 1 -Iseconds)" --to end
+	reads '' "$@" --from begin --to 2001-01-01
+	reads '0 1 2 3' "$@" --from begin --to -0s
+	reads '' "$@" --from -12h --to -60h
+	grep 'later than --to' err
+}
+
+@test "a range of a replicated stream can start and end at a time" {
+	fill_replica
+	reads_ranges
+	reads '0 1' --to "$(after 1)"
+	cursor=$(mosaik-consume -j -c 1 --from 0 s | jq -r .cursor)
+	reads '1 2' --from "$cursor" --to "$(after 2)"
+	run -64 mosaik-consume --to "$(after 9)" s
+	[[ $output == *'in the future'* ]]
+}
+
+@test "so can a range of a journal" {
+	for day in 0 1 2 3; do
+		shift_days $day
+		"${shifted[@]}" mosaik-produce -q --keep all --min-consumers 0 --linger 0 --data d s -m $day || [ $? = 69 ]
+	done
+	ready "${shifted[@]}" mosaik-produce --keep all --follow --data d s </dev/null
+	reads_ranges --peek
+	reads '1 2' --from -60h --to -12h
+}
+
+@test "a producer without a journal ends a range at a time" {
+	shift_days 0
+	ready mosaik-produce --keep 1M --linger inf s -m 0
+	eventually reads '0' --peek --from -1h --to end
+	reads '' --peek --from begin --to -1h
+	eventually reads '0' --peek --from begin --to -0s
+}
+
+@test "rewind and trim take the same times, and a wait does not move them" {
+	fill_replica
+	reads 0 --as g -c 1
+	"${shifted[@]}" mosaik-stream rewind s g "$(TZ=ABC-2 after 1 -Iseconds)"
+	reads 2 --as g -c 1
+	stop "$pid"
+	background "${shifted[@]}" mosaik-stream trim -w "$(scaled 60)" s "$(after 0)"
+	trim=$pid
+	eventually is_asleep "$trim"
+	shift_days 5
+	replica
+	status_of "$trim"
+	[ "$exit_status" = 0 ]
+	reads '1 2 3' --from begin --to end
+}
+
+@test "a local time that occurs twice causes a warning" {
+	shift_days 0
+	replica
+	mosaik-produce --replicated -w "$(scaled 60)" s -m 0
+	export TZ=CET-1CEST,M3.5.0,M10.5.0/3
+	reads '' --from 2015-10-25T02:15 --to 2015-10-25T02:45
+	grep -e '--from: .*02:15.*earlier' err
+	grep -e '--to: .*02:45.*later' err
+	reads 0 --from 2015-10-25T02:15+01:00 --to end
+	[ ! -s err ]
+}
+
+# A replica appends records to its journal up to a second late. In an old and large stream, its index covers a longer time.
+@test "a range includes the records that were stored just before its end" {
+	shift_days -3
+	replica
+	head -c 200000 /dev/urandom | base64 | mosaik-produce --replicated -w "$(scaled 60)" s
+	stop "$pid"
+	shift_days 0
+	replica
+	mosaik-produce --replicated -w "$(scaled 60)" s -m before
+	soon=$(($(now_ms) + 10))
+	eventually has_passed "$soon"
+	end=$(date +@%s.%N)
+	eventually has_passed $((soon + 200))
+	mosaik-produce --replicated s -m after
+	mosaik-consume --from -1h --to "$end" s >out
+	[ "$(head -n 1 out)" = before ]
+}

@@ -1,0 +1,31 @@
+/* fuzz_criterion_text.c - a condition of --where on the first line, applied to the record that follows. */
+#include "core/base/check.h"
+#include "core/base/text.h"
+#include "streams/records/criterion_text.h"
+#include "streams/records/field_survey.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct bytes record = bytes_of(data, size), text = text_take(&record, "\n");
+	struct field_survey survey = {0};
+	struct criteria *criteria = NULL;
+	struct buffer encoded = {0};
+	struct criterion parsed;
+
+	if (criterion_parse(text, &parsed) == NULL && criteria_encode(&parsed, 1, &encoded) == OK) {
+		enum error error = criteria_new(buffer_bytes(&encoded), &criteria);
+		size_t operator_size = text.size - parsed.path.size - parsed.value.size;
+
+		ASSERT(error == OK && (operator_size == 1 || operator_size == 2));
+		(void)criterion_warning(&parsed);
+		field_survey_add(&survey, criteria, record);
+		bool is_match = criteria_match(criteria, record);
+
+		ASSERT(!is_match || parsed.kind <= CRITERION_NOT_EQUAL || !field_survey_missing(survey, criteria, true));
+	}
+	criteria_free(criteria);
+	buffer_fini(&encoded);
+	return 0;
+}

@@ -1,0 +1,297 @@
+/* The conditions of --where: their syntax, their meaning compared with a simple model, and their equality as sets. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/rng.h"
+#include "core/base/text.h"
+#include "core/wire/skill.h"
+#include "streams/records/criterion_text.h"
+#include "streams/records/field_survey.h"
+#include "streams/records/wildcard.h"
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define PICK(rng, array) (array)[rng_below(rng, COUNT(array))]
+#define TEXT_MAX 256
+#define FIELDS 3
+
+/* conditions: separated by semicolons. */
+static struct criteria *filter_of(const char *conditions)
+{
+	struct criterion criterion[CRITERIA_MAX];
+	struct criteria *criteria = NULL;
+	struct buffer encoded = {0};
+	size_t count = 0;
+
+	for (struct bytes rest = bytes_of_text(conditions); rest.size > 0; count++)
+		assert_null(criterion_parse(text_take(&rest, ";"), &criterion[count]));
+	assert_int_equal(criteria_encode(criterion, count, &encoded), OK);
+	assert_int_equal(criteria_new(buffer_bytes(&encoded), &criteria), OK);
+	assert_true(bytes_equal(criteria_bytes(criteria), buffer_bytes(&encoded)));
+	buffer_fini(&encoded);
+	return criteria;
+}
+
+static void expect(const char *conditions, const char *record, bool is_selected)
+{
+	struct criteria *criteria = filter_of(conditions);
+
+	if (criteria_match(criteria, bytes_of_text(record)) != is_selected)
+		fail_msg("%s must %s %s", conditions, is_selected ? "select" : "skip", record);
+	criteria_free(criteria);
+}
+
+static void a_condition_splits_at_its_first_equals_sign(void **state)
+{
+	static const struct {
+		const char *text, *path, *value;
+		enum criterion_kind kind;
+		bool warns;
+	} rows[] = {{"a=b=c", "a", "b=c", CRITERION_FIELD, false}, {"a~b=c", "a~b", "c", CRITERION_FIELD, false},
+		{"a<b=>", "a<b", ">", CRITERION_FIELD, false}, {"a~=b", "a~", "b", CRITERION_FIELD, false},
+		{"a= b", "a", " b", CRITERION_FIELD, false}, {"a!=", "a", "", CRITERION_NOT_EQUAL, false},
+		{"a<=1", "a", "1", CRITERION_AT_MOST, false}, {"a>=1", "a", "1", CRITERION_AT_LEAST, false},
+		{"a<b>c", "a", "b>c", CRITERION_LESS, false}, {"a b>~", "a b", "~", CRITERION_GREATER, false},
+		{"a.b~*<", "a.b", "*<", CRITERION_WILDCARD, false}, {"a==b", "a", "=b", CRITERION_FIELD, true},
+		{".a=b", ".a", "b", CRITERION_FIELD, true}, {"a = b", "a ", " b", CRITERION_FIELD, true},
+		{"a> 1", "a", " 1", CRITERION_GREATER, true}};
+	static const char *const invalid[] = {"", "a", "a!", "=a", "!=a", "<=", ">1", "~a"};
+	char large[WILDCARD_SIZE_MAX + 3] = "a~";
+	struct criterion parsed;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		assert_null(criterion_parse(bytes_of_text(rows[i].text), &parsed));
+		assert_int_equal(parsed.kind, rows[i].kind);
+		assert_true(text_is(parsed.path, rows[i].path) && text_is(parsed.value, rows[i].value));
+		assert_int_equal(criterion_warning(&parsed) != NULL, rows[i].warns);
+	}
+	for (size_t i = 0; i < COUNT(invalid); i++)
+		assert_non_null(criterion_parse(bytes_of_text(invalid[i]), &parsed));
+	assert_null(criterion_parse(bytes_of(large, sizeof large - 1), &parsed));
+	assert_non_null(criterion_parse(bytes_of(large, sizeof large), &parsed));
+}
+
+static void cases_beyond_the_model(void **state)
+{
+	(void)state;
+	expect("n>9007199254740992", "{\"n\":9007199254740993}", true);
+	expect("n<1e-400;n>0", "{\"n\":1e-401}", true);
+	expect("n>=.5;n<=+00.50", "{\"n\":5e-1}", true);
+	expect("at>=2026-01-31;at<2026-02", "{\"at\":\"2026-01-31T12:00:00Z\"}", true);
+	expect("a!=1", "no JSON", true);
+	expect("a~*", "{\"a\":\"cut", false);
+	expect("a~?[à-ë]", "\xEF\xBB\xBF{\"a\":\"\\ud83d\\ude00é\"}", true);
+	expect("a~x?y\\\\", "{\"a\":\"x\\ud83dy\\\\\"}", true);
+	expect("a~x?y", "{\"a\":\"x\\u0000y\"}", true);
+	expect("a~[x\\", "{\"a\":\"[x\\\\\"}", true);
+}
+
+/* ---- the model ---- */
+
+struct model_value {
+	enum { ABSENT, STRING, LITERAL, CONTAINER } type;
+	char text[TEXT_MAX];
+};
+
+/* A double represents the order of all these numbers exactly. */
+static void draw_text(struct rng *rng, char text[TEXT_MAX])
+{
+	static const char *const signs[] = {"", "", "-"}, *const wholes[] = {"0", "1", "2", "10", "15", "100"};
+	static const char *const fractions[] = {"", "", ".0", ".5", ".50", ".05"};
+	static const char *const exponents[] = {"", "", "", "e1", "E+2", "e-1"};
+	static const char *const words[] = {"", "a", "b", "ab", "-", "true", "null", "1", "*", "\""};
+
+	if (rng_below(rng, 2) == 0) {
+		const char *sign = PICK(rng, signs), *whole = PICK(rng, wholes), *fraction = PICK(rng, fractions);
+
+		snprintf(text, TEXT_MAX, "%s%s%s%s", sign, whole, fraction, PICK(rng, exponents));
+	} else {
+		const char *first = PICK(rng, words);
+
+		snprintf(text, TEXT_MAX, "%s%s", first, rng_below(rng, 2) == 0 ? PICK(rng, words) : "");
+	}
+}
+
+static void draw_pattern(struct rng *rng, char text[TEXT_MAX])
+{
+	static const char *const parts[] = {"*", "*", "*", "?", "a", "b", "0", "1", "[ab]", "[!a]", "[0-5]", "[]a-]", "\\*"};
+	int size = 0;
+
+	text[0] = '\0';
+	for (uint64_t n = rng_below(rng, 5); n > 0; n--)
+		size += snprintf(text + size, TEXT_MAX - (size_t)size, "%s", PICK(rng, parts));
+}
+
+static bool is_number(const char *text, double *out)
+{
+	char *end;
+
+	*out = strtod(text, &end);
+	return end != text && *end == '\0';
+}
+
+static void put_string(struct rng *rng, const char *text, FILE *out)
+{
+	fputc('"', out);
+	for (; *text; text++)
+		fprintf(out, *text == '"' || rng_below(rng, 4) == 0 ? "\\u%04x" : "%c", *text);
+	fputc('"', out);
+}
+
+static void draw_member(struct rng *rng, const char *name, struct model_value *value, FILE *out)
+{
+	double number;
+
+	draw_text(rng, value->text);
+	value->type = rng_below(rng, 8) == 0 ? ABSENT : rng_below(rng, 8) == 0 ? CONTAINER : STRING;
+	if (value->type == STRING && rng_below(rng, 2) == 0 &&
+		(is_number(value->text, &number) || strcmp(value->text, "true") == 0 || strcmp(value->text, "null") == 0))
+		value->type = LITERAL;
+	fprintf(out, "\"%s\":%s", value->type == ABSENT ? "other" : name, rng_below(rng, 2) == 0 ? " " : "");
+	if (value->type == CONTAINER)
+		fputs(rng_below(rng, 2) == 0 ? "[1]" : "{\"a\":1}", out);
+	else if (value->type == LITERAL)
+		fputs(value->text, out);
+	else
+		put_string(rng, value->text, out);
+}
+
+static bool model_matches(const struct model_value *field, const char *op, const char *value)
+{
+	bool is_scalar = field->type == STRING || field->type == LITERAL;
+	int order = strcmp(field->text, value);
+	double left, right;
+
+	if (*op == '=' || *op == '!')
+		return (is_scalar && order == 0) == (*op == '=');
+	if (*op == '~')
+		return is_scalar && fnmatch(value, field->text, 0) == 0;
+	if (is_number(value, &right)) {
+		if (!is_scalar || !is_number(field->text, &left))
+			return false;
+		order = (left > right) - (left < right);
+	} else if (field->type != STRING) {
+		return false;
+	}
+	return order == 0 ? op[1] == '=' : (order < 0) == (*op == '<');
+}
+
+static bool check_seed(uint64_t seed)
+{
+	static const char *const names[FIELDS] = {"a", "b", "c"}, *const paths[FIELDS] = {"a", "b", "in.c"};
+	static const char *const before[FIELDS] = {"{", ",", ",\"in\":{"},
+				 *const ops[] = {"=", "!=", "<", "<=", ">", ">=", "~"};
+	char record[4 * TEXT_MAX], conditions[4 * TEXT_MAX], value[TEXT_MAX];
+	FILE *out = fmemopen(record, sizeof record, "w");
+	struct model_value field[FIELDS];
+	bool is_selected = true;
+	struct rng rng;
+	int size = 0;
+
+	rng_init(&rng, seed);
+	for (size_t i = 0; i < FIELDS; i++) {
+		fputs(before[i], out);
+		draw_member(&rng, names[i], &field[i], out);
+	}
+	fputs("}}", out);
+	fclose(out);
+	for (uint64_t n = 1 + rng_below(&rng, 2); n > 0; n--) {
+		size_t i = rng_below(&rng, FIELDS);
+		const char *op = PICK(&rng, ops);
+
+		(*op == '~' ? draw_pattern : draw_text)(&rng, value);
+		const char *operand = rng_below(&rng, 8) == 0 ? field[i].text : value;
+
+		size += snprintf(conditions + size, sizeof conditions - (size_t)size, "%s%s%s;", paths[i], op, operand);
+		is_selected &= model_matches(&field[i], op, operand);
+	}
+	expect(conditions, record, is_selected);
+	return is_selected;
+}
+
+static void filters_agree_with_the_model(void **state)
+{
+	size_t selected = 0;
+
+	(void)state;
+	for (uint64_t seed = 1; seed <= 50000; seed++)
+		selected += check_seed(seed);
+	assert_in_range(selected, 5000, 45000);
+}
+
+/* ---- sets, versions and surveys ---- */
+
+static void filters_are_sets(void **state)
+{
+	struct criteria *one = filter_of("a=1;b>2"), *swapped = filter_of("b>2;a=1;b>2"), *other = filter_of("a=1;b>=2");
+	struct criteria *stored[] = {criteria_placeholder(one), criteria_placeholder(swapped), criteria_placeholder(other)};
+
+	(void)state;
+	assert_true(criteria_equal(one, swapped) && criteria_equal(stored[0], stored[1]));
+	assert_false(criteria_equal(one, other) || criteria_equal(one, NULL) || criteria_equal(stored[0], stored[2]));
+	assert_true((criteria_compare(one, other) < 0) == (criteria_compare(other, swapped) > 0));
+	assert_int_equal(criteria_needs(criteria_bytes(swapped)), SKILL_V0_7);
+	assert_int_equal(criteria_needs(criteria_bytes(stored[0])), 0);
+	for (size_t i = 0; i < COUNT(stored); i++)
+		criteria_free(stored[i]);
+	criteria_free(one);
+	criteria_free(swapped);
+	criteria_free(other);
+}
+
+static void equality_keeps_its_encoding(void **state)
+{
+	struct criteria *criteria = filter_of("b=2;a=1");
+
+	(void)state;
+	assert_true(text_is(criteria_bytes(criteria), "\x82\x83\x02\x41\x62\x41\x32\x83\x02\x41\x61\x41\x31"));
+	assert_int_equal(criteria_needs(criteria_bytes(criteria)), 0);
+	criteria_free(criteria);
+}
+
+static void a_survey_finds_the_field_that_no_record_has(void **state)
+{
+	struct criteria *criteria = filter_of("b!=1;a=1");
+	struct field_survey survey = {0}, reported = {0};
+	size_t reports = 0;
+
+	(void)state;
+	assert_null(field_survey_missing(survey, criteria, true));
+	for (size_t i = 0; i < 1000; i++) {
+		assert_int_equal(field_survey_missing(reported, criteria, false) != NULL, i >= FIELD_SURVEY_ENOUGH);
+		field_survey_add(&survey, criteria, bytes_of_text("{\"a\":[]}"));
+		if (field_survey_is_news(survey, reported)) {
+			field_survey_merge(&reported, survey);
+			reports++;
+		}
+		assert_true(text_is(field_survey_missing(reported, criteria, true)->path, "b"));
+	}
+	assert_int_equal(reports, 2);
+	field_survey_add(&survey, criteria, bytes_of_text("{\"b\":null}"));
+	assert_true(field_survey_is_news(survey, reported));
+	assert_null(field_survey_missing(survey, criteria, true));
+	criteria_free(criteria);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_condition_splits_at_its_first_equals_sign),
+		cmocka_unit_test(cases_beyond_the_model),
+		cmocka_unit_test(filters_agree_with_the_model),
+		cmocka_unit_test(filters_are_sets),
+		cmocka_unit_test(equality_keeps_its_encoding),
+		cmocka_unit_test(a_survey_finds_the_field_that_no_record_has),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -62,8 +62,9 @@ static const struct api_rule rules[API_MEMBERS] = {
 	[API_NUMBER_BY] = {"number_by", SYNTAX_TEXT, 0, 0},
 	[API_AFTER_MARK] = {"after_mark", SYNTAX_NUMBER, 0, INT64_MAX},
 	[API_NO_COMPRESS] = {"no_compress", SYNTAX_FLAG, 1, 1},
-	[API_FROM_OFFSET] = {"from", SYNTAX_NUMBER, 0, OFFSET_MAX},
-	[API_TO_OFFSET] = {"to", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_FROM_OFFSET] = {"from", SYNTAX_POSITION, 0, OFFSET_MAX},
+	[API_TO_OFFSET] = {"to", SYNTAX_POSITION, 0, OFFSET_MAX},
+	[API_WHERE] = {"where", SYNTAX_ARRAY, 0, ELEMENTS_MAX},
 	[API_RUN] = {"run", SYNTAX_NUMBER, 1, UINT64_MAX},
 	[API_COUNT] = {"count", SYNTAX_NUMBER, 1, OFFSET_MAX},
 	[API_TAKEN] = {"taken", SYNTAX_FLAG, 1, 1},
@@ -94,6 +95,7 @@ static const struct {
 	[SYNTAX_FLAG] = {"true or false", ""},
 	[SYNTAX_NUMBER] = {"a whole number that is not negative", ""},
 	[SYNTAX_DURATION] = {"a number of seconds, or a duration such as 250ms or 5m", " ms"},
+	[SYNTAX_POSITION] = {"a whole number that is not negative, or a string such as -10m", ""},
 };
 
 const struct api_rule *api_body_rule(enum api_member member)
@@ -122,6 +124,8 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 	struct bytes rest = value->json, element;
 	msec duration;
 
+	if (syntax == SYNTAX_POSITION && value->json.data[0] == '"')
+		syntax = SYNTAX_TEXT;
 	switch (syntax) {
 	case SYNTAX_DATA:
 		break;
@@ -136,6 +140,7 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 		value->number = 1;
 		return text_is(value->json, "true");
 	case SYNTAX_NUMBER:
+	case SYNTAX_POSITION:
 		/* Large numbers may be quoted. No digit needs an escape. */
 		if (rest.data[0] == '"')
 			rest = bytes_of(rest.data + 1, rest.size - 2);

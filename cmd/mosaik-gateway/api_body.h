@@ -50,6 +50,7 @@ enum api_member {
 	API_NO_COMPRESS,
 	API_FROM_OFFSET,
 	API_TO_OFFSET,
+	API_WHERE,
 	API_RUN,
 	API_COUNT,
 	API_TAKEN,
@@ -74,7 +75,16 @@ enum api_member {
 #define API_STEP_OPS "is has absent revision put del"
 
 /* Only the store's types can decide whether data is valid. */
-enum api_syntax { SYNTAX_DATA, SYNTAX_DATA_ARRAY, SYNTAX_ARRAY, SYNTAX_TEXT, SYNTAX_FLAG, SYNTAX_NUMBER, SYNTAX_DURATION };
+enum api_syntax {
+	SYNTAX_DATA,
+	SYNTAX_DATA_ARRAY,
+	SYNTAX_ARRAY,
+	SYNTAX_TEXT,
+	SYNTAX_FLAG,
+	SYNTAX_NUMBER,
+	SYNTAX_DURATION,
+	SYNTAX_POSITION
+};
 
 struct api_rule {
 	const char *name;

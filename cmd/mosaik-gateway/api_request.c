@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "io/os/host.h"
 #include "mesh/discovery/card.h"
 #include "stores/values/document.h"
 
@@ -138,7 +139,8 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		out->action = API_DO_LIST_JOBS;
 	else if (out->writes && out->member[API_PREFIX].name)
 		out->action = API_DO_BATCH;
-	return check_combinations(out, form, error);
+	return check_combinations(out, form, error) &&
+		(out->action != API_DO_READ || api_selection_read(out->member, host_wall(), &out->selection, error));
 }
 
 void api_request_select_json(struct api_request *request)
@@ -154,6 +156,8 @@ void api_request_select_json(struct api_request *request)
 void api_request_fini(struct api_request *request)
 {
 	buffer_fini(&request->object);
+	criteria_free(request->selection.criteria);
+	request->selection.criteria = NULL;
 }
 
 bool api_request_places(const struct api_request *request)

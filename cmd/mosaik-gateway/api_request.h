@@ -6,6 +6,7 @@
 
 #include "cmd/mosaik-gateway/api_framing.h"
 #include "cmd/mosaik-gateway/api_route.h"
+#include "cmd/mosaik-gateway/api_selection.h"
 
 #define API_NAME_MAX 128 /* bytes */
 
@@ -19,6 +20,7 @@ struct api_request {
 	enum api_framing framing;
 	struct buffer object;
 	struct api_value member[API_MEMBERS];
+	struct api_selection selection; /* of API_DO_READ */
 };
 
 /* path: percent-encoded. An empty body means {}. *out needs api_request_fini, also if this returns false. */

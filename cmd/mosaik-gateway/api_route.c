@@ -13,6 +13,7 @@
 #define PUBLISHER_OPTIONS (API_BIT(API_PUBLISHER) | API_BIT(API_NUMBER) | API_BIT(API_AFTER))
 #define MARK_OPTIONS (API_BIT(API_AS) | API_BIT(API_NUMBER_BY) | API_BIT(API_AFTER_MARK))
 #define FILTERS (API_BIT(API_KEY) | API_BIT(API_PREFIX))
+#define FILTER_OPTIONS (API_BIT(API_PREFIX) | API_BIT(API_WHERE))
 #define RANGE_OPTIONS (API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_COUNT) | API_BIT(API_RUN))
 #define LEASE_OPTIONS (API_BIT(API_WAIT) | API_BIT(API_LEASE_TTL))
 #define PLACEMENT_OPTIONS (API_BIT(API_REPLICAS) | API_BIT(API_ON))
@@ -50,7 +51,8 @@ static const struct api_extra {
 	{"stream", "append", API_DO_APPEND, API_GIVES_APPEND,
 		{0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | API_BIT(API_NO_COMPRESS) | PUBLISHER_OPTIONS | MARK_OPTIONS},
 		"Commit records."},
-	{"stream", "read", API_DO_READ, API_GIVES_RECORDS, {0, RANGE_OPTIONS | API_BIT(API_WAIT)}, "Read a range of records."},
+	{"stream", "read", API_DO_READ, API_GIVES_RECORDS, {0, RANGE_OPTIONS | FILTER_OPTIONS | API_BIT(API_WAIT)},
+		"Read a range of records."},
 	{"stream", "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the retained offsets."},
 	{"stream", "mark", API_DO_MARK, API_GIVES_MARK, {API_BIT(API_AS), 0}, "Return the highest number of a publisher."},
 	{"map vec set cell once", "create", API_DO_CREATE, API_GIVES_DONE, {0, STORE_OPTIONS}, CREATE_SUMMARY},

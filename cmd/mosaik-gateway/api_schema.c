@@ -126,8 +126,8 @@ static void put_bounded(const struct api_rule *rule, struct buffer *out)
 	json_put_close(out, "}");
 }
 
-/* For a number that a double may round. */
-static void put_number_or_digits(const struct api_rule *rule, struct buffer *out)
+/* For a number that a double may round, and for a position in a stream. */
+static void put_number_or_string(const struct api_rule *rule, struct buffer *out)
 {
 	json_put_open(out, rule->name, '{');
 	json_put_open(out, "oneOf", '[');
@@ -135,7 +135,10 @@ static void put_number_or_digits(const struct api_rule *rule, struct buffer *out
 	json_put_number(out, "minimum", rule->least);
 	json_put_close(out, "}");
 	open_schema(NULL, "string", out);
-	json_put_text(out, "pattern", "^[0-9]+$");
+	if (rule->syntax == SYNTAX_POSITION)
+		json_put_text(out, "example", "-10m");
+	else
+		json_put_text(out, "pattern", "^[0-9]+$");
 	json_put_close(out, "}]}");
 }
 
@@ -147,10 +150,10 @@ static void put_operand(enum api_member member, struct buffer *out)
 		put_data(rule->name, rule->syntax == SYNTAX_DATA_ARRAY, out);
 	else if (member == API_STEPS)
 		put_list(rule->name, "Step", out);
-	else if (member == API_AFTER_MARK)
-		put_number_or_digits(rule, out);
+	else if (member == API_AFTER_MARK || rule->syntax == SYNTAX_POSITION)
+		put_number_or_string(rule, out);
 	else if (rule->syntax == SYNTAX_ARRAY)
-		put_typed(rule->name, "integer", true, out);
+		put_typed(rule->name, member == API_WHERE ? "string" : "integer", true, out);
 	else if (rule->syntax == SYNTAX_TEXT || rule->syntax == SYNTAX_FLAG)
 		put_typed(rule->name, rule->syntax == SYNTAX_TEXT ? "string" : "boolean", false, out);
 	else

@@ -2,13 +2,16 @@
  * handler_read.c - `info` and `read` of a replicated stream. The next page is read when the caller has room for it.
  *
  * `recover` and `restore` start a new run, which uses offsets again. So the runs are checked at each new member.
- * A read with `wait` repeats `info` after each change of the replica's status, until there is a record.
+ * A read with `wait` repeats `info` after each change of the replica's status, until a record matches.
+ * A time in `from` or `to` is looked up once, before the first `info`.
  */
 #include <inttypes.h>
 
 #include "core/base/minmax.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "core/wire/cbor.h"
+#include "io/os/host.h"
 #include "streams/records/records.h"
 #include "streams/replica/stream_query.h"
 
@@ -19,6 +22,9 @@ struct read_task {
 	enum { READ_INFO, READ_WAITING, READ_RECORDS, READ_RETRY } phase;
 	uint64_t run; /* that `range` belongs to; 0: the range is not known yet */
 	struct range range; /* that is left to read */
+	uint64_t limit; /* from `to`; range.end is also limited by the end of the stream */
+	size_t times_found; /* of `from` and `to`, in this order; one that is no time counts as found */
+	uint64_t time_offset[2];
 	size_t connections; /* of the channel, at the last info */
 	msec retry_at, poll_at;
 	uint64_t sent; /* records */
@@ -37,16 +43,46 @@ static bool is_intact(const struct stream_info *info, uint64_t run, uint64_t off
 	return false;
 }
 
+/* Returns the next position that needs a lookup, or NULL. */
+static const struct given_position *next_time(const struct task *task, struct read_task *read)
+{
+	const struct given_position *position[] = {&task->request.selection.from, &task->request.selection.to};
+
+	for (; read->times_found < 2; read->times_found++)
+		if (position[read->times_found]->origin.kind == ORIGIN_AGE)
+			return position[read->times_found];
+	return NULL;
+}
+
+static uint64_t offset_of(struct origin origin, uint64_t time_offset, const struct stream_info *info)
+{
+	uint64_t offset = origin.kind == ORIGIN_AGE ? time_offset : 0;
+
+	if (origin.kind == ORIGIN_RECORD)
+		return origin.value;
+	if (origin.kind == ORIGIN_NEW || origin.kind == ORIGIN_LAST)
+		offset = u64_less(info->next, origin.value);
+	return u64_max(u64_min(offset, info->next), info->first);
+}
+
+static bool may_wait(struct task *task, const struct read_task *read)
+{
+	return read->sent == 0 && read->range.first < read->limit && task_now(task) < task_waits_until(task);
+}
+
+static bool has_enough(const struct task *task, const struct read_task *read)
+{
+	return task->request.member[API_COUNT].name && read->sent == task->request.member[API_COUNT].number;
+}
+
 static bool set_range(struct task *task, struct read_task *read, const struct stream_info *info)
 {
-	const struct api_value *member = task->request.member;
+	const struct origin from = task->request.selection.from.origin, to = task->request.selection.to.origin;
 
 	if (read->run == 0) {
-		read->run = member[API_RUN].number;
-		read->range.first = member[API_FROM_OFFSET].name ? member[API_FROM_OFFSET].number : info->first;
-		read->range.end = member[API_TO_OFFSET].name ? member[API_TO_OFFSET].number : UINT64_MAX;
-		if (member[API_COUNT].name)
-			read->range.end = u64_min(read->range.end, read->range.first + member[API_COUNT].number);
+		read->run = task->request.member[API_RUN].number;
+		read->limit = to.kind == ORIGIN_USUAL ? UINT64_MAX : offset_of(to, read->time_offset[1], info);
+		read->range = (struct range){offset_of(from, read->time_offset[0], info), read->limit};
 	}
 	if (read->run != 0 && !is_intact(info, read->run, read->range.first))
 		return api_fail(&task->error, 410, "gap",
@@ -57,11 +93,9 @@ static bool set_range(struct task *task, struct read_task *read, const struct st
 	if (read->range.first < info->first)
 		return api_fail(&task->error, 410, "missed", "the records before offset %" PRIu64 " were deleted", info->first);
 	read->run = info->run[info->runs - 1].number;
-	if (read->sent == 0 && read->range.first == info->next && read->range.end > info->next &&
-		task_now(task) < task_waits_until(task))
+	if (read->range.first == info->next && may_wait(task, read))
 		read->phase = READ_WAITING;
-	else
-		read->range.end = u64_min(read->range.end, info->next);
+	read->range.end = u64_min(read->sent == 0 ? read->limit : read->range.end, info->next);
 	return true;
 }
 
@@ -98,6 +132,16 @@ static void on_info(struct task *task, struct read_task *read, struct bytes answ
 	}
 }
 
+static void on_time(struct task *task, struct read_task *read, struct bytes answer)
+{
+	struct cbor in;
+
+	cbor_init(&in, answer);
+	read->time_offset[read->times_found++] = cbor_uint(&in);
+	if (cbor_end(&in) != OK)
+		task_fail(task, ERROR_MALFORMED);
+}
+
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
 	struct read_task *read = task->state;
@@ -107,6 +151,8 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		task_finish(task);
 	} else if (answer->reason != OK) {
 		retry(task, read, answer->reason); /* if the record was deleted, the next info shows that */
+	} else if (next_time(task, read)) {
+		on_time(task, read, answer->bytes);
 	} else if (read->phase == READ_INFO) {
 		on_info(task, read, answer->bytes);
 	} else if (read->connections != task->user.channel->client.connections) {
@@ -140,9 +186,13 @@ static bool send_page(struct task *task, struct read_task *read)
 	while (stream_batch_next(&rest, &batch)) {
 		if (!stream_batch_clip(&batch, read->range))
 			continue;
-		while (records_next(&batch.records, &record)) {
+		while (!has_enough(task, read) && records_next(&batch.records, &record)) {
 			if (!http_has_room(task->exchange))
 				return false;
+			if (!criteria_match(task->request.selection.criteria, record)) {
+				read->range.first++;
+				continue;
+			}
 			put_record(task, read, batch.produced, record);
 			if (!task_send_page(task))
 				return false;
@@ -150,6 +200,8 @@ static bool send_page(struct task *task, struct read_task *read)
 	}
 	buffer_fini(&read->page);
 	task_extend(task);
+	if (read->range.first >= read->range.end && may_wait(task, read))
+		read->phase = READ_INFO;
 	return true;
 }
 
@@ -182,10 +234,15 @@ static void step(struct task *task)
 		read->phase = READ_INFO;
 		task_reconnect(task);
 		task->deadline = deadline;
-	} else if (read->phase == READ_RECORDS && read->range.first >= read->range.end) {
+	} else if (read->phase == READ_RECORDS && (read->range.first >= read->range.end || has_enough(task, read))) {
 		task_finish(task);
 	} else {
-		if (read->phase == READ_RECORDS)
+		const struct given_position *time = next_time(task, read);
+
+		if (time)
+			query = (struct stream_query){.kind = STREAM_QUERY_OFFSET_AT,
+				.number = stream_offset_at(*time, host_wall()).value};
+		else if (read->phase == READ_RECORDS)
 			query = (struct stream_query){.kind = STREAM_QUERY_RECORDS, .number = read->range.first};
 		read->poll_at = msec_min(task_now(task) + POLL_INTERVAL, task_waits_until(task));
 		stream_query_encode(&query, &task->command);

@@ -163,3 +163,27 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	run -0 mosaik-group recover --locks --data data --from-survivors
 	[[ $output == *'grants no lock for about 36'??' s'* ]]
 }
+
+@test "a read takes the filters and times of mosaik-consume" {
+	daemon 'stream s --keep 1G'
+	gateway g
+	reads() { post 200 stream/s/read "$1" && [ "$(jq .seq <<<"$reply" | xargs)" = "$2" ]; }
+	seq -f '{"n":%g}' 0 11 | mosaik-produce --replicated s
+	reads '{"where":["n>=9","n!=10"]}' '9 11'
+	reads '{"where":["n~1*"],"count":2}' '1 10'
+	reads '{"prefix":"{\"n\":1","from":2,"where":[]}' '10 11'
+	reads '{"from":"end-2","to":"end"}' '10 11'
+	reads '{"from":"-1h","to":"2"}' '0 1'
+	reads '{"from":"@0","to":"2001-01-01T00:00:00+01:00","wait":600}' ''
+	eventually reads '{"from":11,"to":"-0s"}' 11
+	for body in '{"where":"n=1"}' '{"where":[1]}' '{"where":["n"]}' '{"from":"noon"}' '{"to":"9999-01-01"}' '{"to":true}'; do
+		post 400 stream/s/read "$body" '*"usage"*'
+	done
+	reads '{"where":["n>12"],"wait":0.1}' ''
+	post_later stream/s/read '{"where":["n>12"],"wait":600}' >record
+	eventually has_metric 'open_requests 1'
+	mosaik-produce --replicated s -m '{"n":12}'
+	mosaik-produce --replicated s -m '{"n":13}'
+	wait "$pid"
+	[ "$(jq .seq record)" = 13 ]
+}

@@ -1,0 +1,79 @@
+/*
+ * api_selection.c - see api_selection.h.
+ */
+#include "cmd/mosaik-gateway/api_selection.h"
+
+#include "stores/values/document.h"
+#include "streams/records/criterion_text.h"
+
+static bool read_position(const struct api_value *value, enum position_use use, msec wall, struct given_position *out,
+	struct api_error *error)
+{
+	enum position_verdict verdict = POSITION_VALID;
+	struct buffer text = {0};
+
+	if (value->name && document_text(value->json, &text)) {
+		buffer_append(&text, bytes_of("", 1));
+		verdict = stream_offset_read((const char *)text.data, use, wall, out);
+	} else if (value->name) {
+		out->origin = (struct origin){ORIGIN_RECORD, value->number};
+	}
+	buffer_fini(&text);
+	return verdict <= POSITION_AMBIGUOUS ||
+		api_fail(error, 400, "usage", "'%s' must be %s, an offset, " STREAM_OFFSET_TIMES, value->name,
+			use == POSITION_START ? "begin, end, end-N" : "end");
+}
+
+/* The conditions borrow from their texts. */
+struct condition_list {
+	size_t count;
+	struct criterion criterion[CRITERIA_MAX];
+	struct buffer text[CRITERIA_MAX];
+};
+
+static bool read_conditions(const struct api_value member[API_MEMBERS], struct condition_list *list, struct api_error *error)
+{
+	struct bytes rest = member[API_WHERE].json, element;
+
+	if (member[API_WHERE].number + (member[API_PREFIX].name != NULL) > CRITERIA_MAX)
+		return api_fail(error, 400, "usage", "'prefix' and 'where' can have at most %d conditions", CRITERIA_MAX);
+	if (member[API_PREFIX].name) {
+		if (!api_value_text(&member[API_PREFIX], TYPE_BYTES, &list->text[0], error))
+			return false;
+		list->criterion[list->count++] = (struct criterion){CRITERION_PREFIX, .value = buffer_bytes(&list->text[0])};
+	}
+	for (size_t n = 0; member[API_WHERE].name && document_element(&rest, &element); n++, list->count++) {
+		struct buffer *text = &list->text[list->count];
+		const char *flaw = "is not a string";
+
+		if (document_text(element, text))
+			flaw = criterion_parse(buffer_bytes(text), &list->criterion[list->count]);
+		if (flaw)
+			return api_fail(error, 400, "usage", "element %zu of 'where' %s", n, flaw);
+	}
+	return true;
+}
+
+static bool read_criteria(const struct api_value member[API_MEMBERS], struct criteria **out, struct api_error *error)
+{
+	struct condition_list list = {.count = 0};
+	struct buffer encoded = {0};
+	bool is_valid = read_conditions(member, &list, error);
+
+	if (is_valid && list.count > 0 &&
+		(criteria_encode(list.criterion, list.count, &encoded) != OK ||
+			criteria_new(buffer_bytes(&encoded), out) != OK))
+		is_valid = api_fail(error, 400, "usage", "'prefix' and 'where' are longer than %d bytes", CRITERIA_SIZE_MAX);
+	for (size_t i = 0; i < CRITERIA_MAX; i++)
+		buffer_fini(&list.text[i]);
+	buffer_fini(&encoded);
+	return is_valid;
+}
+
+bool api_selection_read(const struct api_value member[API_MEMBERS], msec wall, struct api_selection *out,
+	struct api_error *error)
+{
+	return read_position(&member[API_FROM_OFFSET], POSITION_START, wall, &out->from, error) &&
+		read_position(&member[API_TO_OFFSET], POSITION_END, wall, &out->to, error) &&
+		read_criteria(member, &out->criteria, error);
+}

@@ -1,0 +1,19 @@
+/*
+ * api_selection.h - the members `from`, `to`, `prefix` and `where` of a stream's `read`, which are those of mosaik-consume.
+ */
+#ifndef CMD_GATEWAY_API_SELECTION_H
+#define CMD_GATEWAY_API_SELECTION_H
+
+#include "cmd/mosaik-gateway/api_body.h"
+#include "cmd/shared/options/stream_offset.h"
+
+struct api_selection {
+	struct given_position from, to; /* ORIGIN_USUAL: absent */
+	struct criteria *criteria; /* NULL: all records */
+};
+
+/* *out must be zeroed. The caller frees out->criteria. Ages count from `wall`. */
+bool api_selection_read(const struct api_value member[API_MEMBERS], msec wall, struct api_selection *out,
+	struct api_error *error);
+
+#endif

@@ -193,6 +193,7 @@ static void serve_anew(struct bootstrap *bootstrap)
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	config_watch_request(bootstrap->config_watch);
 	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores, bootstrap->session.runtime);
+	pool_service_on_reload(bootstrap->pool);
 	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));
 }
 
@@ -461,14 +462,14 @@ static void serve(struct bootstrap *bootstrap)
 {
 	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch, &bootstrap->setup);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
-	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
-	stores_apply(bootstrap->stores);
-	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));
-	if (bootstrap->settings.has_pool)
+	if (bootstrap->settings.has_pool) /* first, because it has the stores whose serve lines are ignored */
 		bootstrap->pool = pool_service_open(&(struct pool_options){.session = &bootstrap->session,
 			.stores = bootstrap->stores, .setup = &bootstrap->setup, .data = bootstrap->data,
 			.locks = bootstrap->keeper, .zone = bootstrap->settings.zone,
 			 .repair_after = settings_repair_after(&bootstrap->settings)});
+	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
+	stores_apply(bootstrap->stores);
+	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));
 }
 
 /* ---- the token ---- */

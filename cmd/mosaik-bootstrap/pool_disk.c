@@ -183,7 +183,7 @@ static void run_erase_all(void *self)
 	struct pool_disk_job *job = self;
 	struct tombstones own = {0};
 
-	(void)tombstones_add(&own, (struct tombstone){job->generation, 0});
+	(void)tombstones_add(&own, (struct tombstone){bytes_get_be64(job->group.byte), 0});
 	erase_remnants(job->data, &own);
 	tombstones_fini(&own);
 	run_erase_store(job);

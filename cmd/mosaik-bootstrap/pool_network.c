@@ -6,7 +6,10 @@
 #include <sys/statvfs.h>
 
 #include "cmd/shared/host/participant_data.h"
+#include "cmd/shared/kinds/placed_line.h"
+#include "cmd/shared/kinds/store_host.h"
 #include "cmd/shared/locks/lock_bootstrap.h"
+#include "consensus/lineage/lineage_id.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
 #include "mesh/discovery/group_name.h"
@@ -69,27 +72,34 @@ void pool_network_publish(struct pool_network *network, msec now, enum pool_stan
 	set_note(network, now, POOL_NOTE_SUBJECT, text);
 }
 
-void pool_network_announce_destroyed(struct pool_network *network, uint64_t generation)
+void pool_network_announce_gone(struct pool_network *network, const struct id *id)
 {
-	struct id prefix = {{0}};
-
-	bytes_put_be64(prefix.byte, generation);
-	pool_note_add_destroyed(network->destroyed, &prefix);
+	pool_note_add_destroyed(network->destroyed, id);
 }
 
-void pool_network_announce_replaced(struct pool_network *network, const struct id *peer)
+static bool is_served(const struct catalog *catalog, const struct id *group)
 {
-	pool_note_add_destroyed(network->destroyed, peer);
+	CATALOG_EACH (peer, catalog) {
+		struct known_origin origin = known_origin_of(&peer->entry->card, group);
+
+		if (origin.created != 0 && origin.generation == 0)
+			return true;
+	}
+	return false;
 }
 
-void pool_network_announce_expected(struct pool_network *network, const struct tombstones *tombstones)
+void pool_network_review_announced(struct pool_network *network, const struct tombstones *tombstones)
 {
 	const struct id_table *known = &node_known_stores(node_of(network))->stores;
 
-	for (size_t i = 0; i < known->count; i++)
-		if (known_stores_is_expected(known->slot[i].value) &&
-			tombstones_have(tombstones, bytes_get_be64(known->slot[i].key.byte)))
-			pool_note_add_destroyed(network->destroyed, &known->slot[i].key);
+	for (size_t i = 0; i < known->count; i++) {
+		const struct id *id = &known->slot[i].key;
+
+		if (known_stores_is_expected(known->slot[i].value) && tombstones_have(tombstones, bytes_get_be64(id->byte)))
+			pool_note_add_destroyed(network->destroyed, id);
+		else if (pool_note_names_destroyed(network->destroyed, id) && is_served(node_catalog(node_of(network)), id))
+			pool_note_remove_destroyed(network->destroyed, id);
+	}
 }
 
 void pool_network_retire_replaced(struct pool_network *network, msec now, struct group *group)
@@ -213,6 +223,41 @@ void pool_network_look(struct pool_network *network, const struct group *registr
 		.is_split = group_histories(registry, histories) > 1,
 		.random = purpose == FOR_MOVE ? 1 : participant_random(),
 		.wall = runtime_wall(network->options->session->runtime)};
+}
+
+/* While an earlier store with this id is still announced as destroyed, the adopted one would count as that store. */
+void pool_network_find_served(const struct pool_network *network, const struct pool_spec *spec, struct pool_served *out)
+{
+	const struct served_store *store = stores_find_served(network->options->stores, spec->kind, spec->name);
+	const struct group *group = stores_group(store);
+	struct profile histories[GROUP_HISTORIES_MAX];
+	struct group_member member;
+
+	if (!store)
+		return;
+	const struct store_line *line = &stores_host(store)->line;
+
+	out->spec = placed_line_spec(line);
+	out->state = line->key_path || line->policy ? SERVED_WITH_SECRET : SERVED_WITHOUT_LEADER;
+	if (out->state == SERVED_WITH_SECRET || !group || !group_role(group).is_online ||
+		group_histories(group, histories) > 1 ||
+		pool_note_is_destroyed(node_catalog(node_of(network)), group_id(group)))
+		return;
+	const struct id history = group_role(group).lineage;
+
+	out->state = SERVED_SOUNDLY;
+	out->created = lineage_id_created(&history);
+	for (size_t n = 0; group_member_at(group, n, &member); n++) {
+		if ((!member.voter && member.preference == PREFER_OBSERVER) || out->hosts++ >= POOL_HOSTS_MAX)
+			continue;
+		struct pool_host *host = &out->host[out->hosts - 1];
+
+		host->peer = member.member.peer;
+		if (member.host[0])
+			memcpy(host->name, member.host, sizeof host->name);
+		else
+			id_format_short(&host->peer, host->name);
+	}
 }
 
 bool pool_network_has_changed(struct pool_network *network, const struct group *registry)

@@ -21,10 +21,12 @@ struct pool_network {
 
 /* Publishes the note if it has changed. standing: STANDING_OPEN becomes FULL or TIGHT without room. Reads files. */
 void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing);
-void pool_network_announce_destroyed(struct pool_network *network, uint64_t generation);
-void pool_network_announce_replaced(struct pool_network *network, const struct id *peer);
-/* Announces each destroyed store that the node still expects, as after a restart that has lost the dismissal. */
-void pool_network_announce_expected(struct pool_network *network, const struct tombstones *tombstones);
+void pool_network_announce_gone(struct pool_network *network, const struct id *id); /* a destroyed store or a replaced daemon */
+/*
+ * Announces each destroyed store that the node still expects, as after a restart that has lost the dismissal. Withdraws the id
+ * of an adopted one that a serve line uses again.
+ */
+void pool_network_review_announced(struct pool_network *network, const struct tombstones *tombstones);
 /*
  * For the registry and the lock group, which may be NULL: if we lead, a replaced daemon loses its vote, unless fewer than
  * three would remain. Also withdraws the announcement of a daemon that has returned.
@@ -35,6 +37,7 @@ void pool_network_flush(struct pool_network *network, msec now); /* publishes th
 /* registry: our member. The candidates are valid until the next call. */
 void pool_network_look(struct pool_network *network, const struct group *registry, const struct pool_spec *spec,
 	enum pool_purpose purpose, struct pool_view *out);
+void pool_network_find_served(const struct pool_network *network, const struct pool_spec *spec, struct pool_served *out);
 /* Returns whether a daemon, or its standing, has changed since the last call. */
 bool pool_network_has_changed(struct pool_network *network, const struct group *registry);
 enum pool_presence pool_network_presence(const struct pool_network *network, const struct group *registry,

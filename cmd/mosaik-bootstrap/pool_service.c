@@ -6,6 +6,7 @@
 
 #include "cmd/mosaik-bootstrap/pool_disk.h"
 #include "cmd/mosaik-bootstrap/pool_network.h"
+#include "cmd/shared/client/placement_group.h"
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/kinds/placed_line.h"
 #include "cmd/shared/kinds/store_host.h"
@@ -16,6 +17,7 @@
 #include "io/os/disk_wait.h"
 #include "mesh/discovery/group_name.h"
 #include "node/node_gate.h"
+#include "node/node_memory.h"
 
 /* All times are in msec. */
 #define READ_TIMEOUT 3000
@@ -36,6 +38,7 @@ struct pool_service {
 	msec review_at; /* MSEC_NEVER: it does not lead */
 	enum pool_standing standing; /* without regard to room */
 	int disk_error; /* the last one */
+	struct memory_claim claim; /* for the agent */
 	struct pool_fault_tally reported[POOL_FAULTS];
 };
 
@@ -64,7 +67,7 @@ static void *open_replica(void *self, const struct pool_placement *placement)
 	struct store_line line = placed_line_new(&placement->record);
 
 	line.join_only = !placement->is_founder;
-	struct served_store *store = stores_add(pool->options.stores, &line);
+	struct served_store *store = stores_add(pool->options.stores, pool->now, &line);
 
 	update_replica(pool, store, placement);
 	return store;
@@ -76,7 +79,8 @@ static struct replica_status inspect_replica(void *self, void *replica)
 
 	(void)self;
 	if (!group)
-		return (struct replica_status){.departure = stores_departure(replica)};
+		return (struct replica_status){.has_line = stores_has_ignored_line(replica),
+			.departure = stores_departure(replica)};
 	const struct group_role role = group_role(group);
 	bool leads = group_role_is_current_leader(group);
 	enum readiness readiness = group_role_readiness(group);
@@ -85,6 +89,7 @@ static struct replica_status inspect_replica(void *self, void *replica)
 		.leads = leads,
 		.is_unused = leads && store_host_may_be_destroyed(stores_host(replica)),
 		.is_final = role.is_final,
+		.has_line = stores_has_ignored_line(replica),
 		.is_complete = role.is_online && (readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE)};
 }
 
@@ -141,9 +146,13 @@ static void store_placement(void *self, const struct pool_placement *placement)
 
 static void erase_copy(void *self, const struct pool_record *record, enum pool_erasure erasure)
 {
+	struct pool_service *pool = self;
+	struct id group = placement_group(record, pool->options.session->common);
+
+	stores_set_adopted(pool->options.stores, &group, false);
 	notice("deleting %s '%s', which was %s", record->spec.kind, record->spec.name,
 		erasure == ERASE_MOVED ? "moved to another host" : "destroyed");
-	pool_disk_erase(&((struct pool_service *)self)->disk, record, erasure);
+	pool_disk_erase(&pool->disk, record, erasure);
 }
 
 static void remember(void *self, const struct pool_memory *memory)
@@ -177,14 +186,20 @@ static enum pool_presence find_peer(void *self, const struct id *peer)
 	return pool_network_presence(&pool->network, stores_group(pool->registry), peer);
 }
 
-static void announce_destroyed(void *self, uint64_t generation)
+static void announce_destroyed(void *self, uint64_t generation, const struct pool_record *record)
 {
-	pool_network_announce_destroyed(&((struct pool_service *)self)->network, generation);
+	struct pool_service *pool = self;
+	struct id group = {{0}};
+
+	bytes_put_be64(group.byte, generation);
+	if (record && record->is_adopted)
+		group = placement_group(record, pool->options.session->common);
+	pool_network_announce_gone(&pool->network, &group);
 }
 
 static void announce_replaced(void *self, const struct id *peer)
 {
-	pool_network_announce_replaced(&((struct pool_service *)self)->network, peer);
+	pool_network_announce_gone(&((struct pool_service *)self)->network, peer);
 }
 
 static const struct pool_driver_ops driver = {.open = open_replica,
@@ -234,14 +249,24 @@ static void look(void *self, const struct pool_spec *spec, enum pool_purpose pur
 	pool_network_look(&pool->network, stores_host(pool->registry)->participant.group, spec, purpose, out);
 }
 
-static bool can_spare(void *self, uint64_t generation)
+static void find_served(void *self, const struct pool_spec *spec, struct pool_served *out)
+{
+	pool_network_find_served(&((struct pool_service *)self)->network, spec, out);
+}
+
+static const char *move_obstacle(void *self, uint64_t generation)
 {
 	const struct pool_service *pool = self;
 	const struct group *group = stores_group(pool->registry);
 	struct pool_record record;
 
-	return group && registry_get(registry_of(group_state(group)), generation, &record) &&
-		move_can_spare(registry_of(group_state(group)), &record, &pool->agent.self.peer);
+	if (!group || !registry_get(registry_of(group_state(group)), generation, &record))
+		return "has no record in the pool's registry; try again, or use --force";
+	if (pool_record_has_line(&record, LINE_IGNORED))
+		return "cannot move while a host has a serve line for it; remove those lines, and reload the daemons";
+	return move_can_spare(registry_of(group_state(group)), &record, &pool->agent.self.peer)
+		? NULL
+		: "fits on no other host of the pool; add one, lower its replicas, or use --force";
 }
 
 /* ---- faults ---- */
@@ -300,7 +325,7 @@ static void join_registry(struct pool_service *pool)
 {
 	struct store_line line = registry_line();
 
-	pool->registry = stores_add(pool->options.stores, &line);
+	pool->registry = stores_add(pool->options.stores, pool->now, &line);
 }
 
 static const char *founding_obstacle(enum founding_verdict verdict)
@@ -391,8 +416,13 @@ static void read_disk(struct pool_service *pool, const struct pool_self *self)
 	size_t count = tombstones_count(&pool->agent.memory.tombstones);
 
 	for (size_t n = count > POOL_NOTE_IDS_MAX ? count - POOL_NOTE_IDS_MAX : 0; n < count; n++)
-		announce_destroyed(pool, tombstones_at(&pool->agent.memory.tombstones, n).generation);
+		announce_destroyed(pool, tombstones_at(&pool->agent.memory.tombstones, n).generation, NULL);
 	pool_disk_read_copies(&pool->disk, &pool->agent);
+	TABLE_EACH (const struct pool_copy, copy, &pool->agent.copies) {
+		struct id group = placement_group(&copy->placement.record, pool->options.session->common);
+
+		stores_set_adopted(pool->options.stores, &group, copy->placement.record.is_adopted);
+	}
 	if (participant_has_data(&registry, &pool->network.registry))
 		join_registry(pool);
 	disk_wait_end();
@@ -407,14 +437,15 @@ struct pool_service *pool_service_open(const struct pool_options *options)
 	*pool = (struct pool_service){.options = *options,
 		.disk = {options->session, options->data, on_disk, pool},
 		.network = {.options = &pool->options, .note.run = self.run},
-		.planner = {look, pool},
+		.planner = {look, pool, find_served},
 		.now = runtime_now(options->session->runtime)};
 	list_init(&pool->disk.jobs);
+	memory_claim_init(&pool->claim, node_memory_account(node_of(pool)), CLAIM_TABLES, &self.peer);
 	snprintf(pool->network.note.zone, sizeof pool->network.note.zone, "%s", options->zone ? options->zone : "");
 	(void)store_line_group(&line, options->session->common, &pool->network.registry);
 	store_line_fini(&line);
 	options->setup->on_opened = on_opened;
-	options->setup->can_spare = can_spare;
+	options->setup->move_obstacle = move_obstacle;
 	options->setup->self = pool;
 	read_disk(pool, &self);
 	return pool;
@@ -427,6 +458,7 @@ void pool_service_close(struct pool_service *pool)
 	pool_disk_close(&pool->disk);
 	pool_network_fini(&pool->network);
 	pool_agent_fini(&pool->agent);
+	memory_claim_fini(&pool->claim);
 	memory_free(pool);
 }
 
@@ -450,6 +482,12 @@ void pool_service_on_fact(struct pool_service *pool, msec now, const struct node
 	}
 }
 
+void pool_service_on_reload(struct pool_service *pool)
+{
+	if (pool)
+		pool_agent_wake(&pool->agent, pool->now);
+}
+
 void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drain)
 {
 	if (!pool)
@@ -462,7 +500,7 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 	if (now >= pool->publish_at || standing_of(pool, drain) != pool->standing) {
 		pool->standing = standing_of(pool, drain);
 		pool_network_publish(&pool->network, now, pool->standing);
-		pool_network_announce_expected(&pool->network, &pool->agent.memory.tombstones);
+		pool_network_review_announced(&pool->network, &pool->agent.memory.tombstones);
 		review_voters(pool, now);
 		pool->publish_at = now + PUBLISH_EVERY;
 	}
@@ -480,6 +518,7 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 			pool_agent_wake(&pool->agent, now);
 	}
 	pool_agent_turn(&pool->agent, now, &view);
+	memory_claim_set(&pool->claim, pool_agent_memory(&pool->agent));
 	pool_network_flush(&pool->network, now);
 	for (enum pool_fault fault = 0; fault < POOL_FAULTS; fault++)
 		report_fault(pool, fault);

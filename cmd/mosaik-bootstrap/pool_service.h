@@ -24,6 +24,7 @@ struct pool_service *pool_service_open(const struct pool_options *options); /* r
 void pool_service_close(struct pool_service *pool); /* after stores_close */
 
 void pool_service_on_fact(struct pool_service *pool, msec now, const struct node_fact *fact); /* takes nothing */
+void pool_service_on_reload(struct pool_service *pool);
 void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drain); /* before stores_turn */
 msec pool_service_deadline(const struct pool_service *pool);
 

@@ -429,13 +429,15 @@ static void opened(void *self, int status)
 		warn_of_new_options(store);
 	store_line_fini(&store->corrected);
 	store->phase = STORE_SERVED;
+	if (store->host.line.adoption != 0) /* it may have been taken over while it was being opened */
+		participant_adopt(&store->host.participant, now, store->host.line.adoption);
 	store_schedule_set_group(&store->stores->schedule, &store->scheduled, &store->host.participant.id);
 	store->opens_alone = false;
 	store->replayed_at = now;
 	if (store->source == SOURCE_LINE && (store->stores->setup->list_fd < 0 || store->backoff > 0))
 		list_configured(store->stores);
 	if (store->source != SOURCE_LINE)
-		store->stores->setup->on_opened(store->stores->setup->self, store->host.line.generation);
+		store->stores->setup->on_opened(store->stores->setup->self, generation_of(store));
 	if (awaits_expect(store))
 		warn("%s '%s' only joins existing replicas, because of require-expect; to create it, add --expect N to its "
 		     "serve line and restart the daemon",
@@ -493,6 +495,7 @@ void stores_apply(struct stores *stores)
 		count++;
 		stores_wake(store);
 		set_conflict_fault(store);
+		stores_warn_of_ignored_line(store);
 		store->removal = (struct group_removal){0};
 		if (store->phase == STORE_SERVED || is_untried(store))
 			set_trouble(store);
@@ -740,7 +743,7 @@ static void survey_served(const struct served_store *store, msec now, struct dra
 		drain_survey_add_no_ticket(survey, store->host.line.kind, store->host.line.name);
 	else if (is_placed(store) && !survey->is_forced && state != DRAIN_NO_LEADER && state != DRAIN_CONFLICT)
 		drain_survey_add_move(survey, store->host.line.kind, store->host.line.name,
-			store->stores->setup->can_spare(store->stores->setup->self, store->host.line.generation));
+			store->stores->setup->move_obstacle(store->stores->setup->self, generation_of(store)));
 	else
 		drain_survey_add(survey, store->host.line.kind, store->host.line.name, state);
 }
@@ -825,6 +828,8 @@ void stores_close(struct stores *stores)
 	}
 	end_batch(stores);
 	store_schedule_fini(&stores->schedule);
+	id_set_fini(&stores->lines);
+	id_set_fini(&stores->adopted);
 	memory_claim_fini(&stores->buffers);
 	memory_free(stores);
 }

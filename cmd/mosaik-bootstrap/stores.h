@@ -28,7 +28,8 @@ struct stores_setup {
 	bool requires_expect; /* a store without either is only joined */
 	/* A store of stores_add has been opened, or opened again. generation: 0 for the registry. */
 	void (*on_opened)(void *self, uint64_t generation);
-	bool (*can_spare)(void *self, uint64_t generation); /* the pool can move this host's replica */
+	/* Returns why the pool cannot move this host's replica, as for drain_survey_add_move. */
+	const char *(*move_obstacle)(void *self, uint64_t generation);
 	void *self;
 };
 
@@ -62,7 +63,13 @@ size_t stores_count(const struct stores *stores);
 
 /* ---- the registry and placed stores, which a reload leaves alone ---- */
 
-struct served_store *stores_add(struct stores *stores, const struct store_line *line); /* takes the line */
+/* Takes the line. With an adoption, it takes over the store of a serve line that has the same id, without closing it. */
+struct served_store *stores_add(struct stores *stores, msec now, const struct store_line *line);
+/* Sets whether the pool has an adopted copy with this id here. While it has, stores_configure ignores its serve line. */
+void stores_set_adopted(struct stores *stores, const struct id *group, bool is_adopted);
+bool stores_has_ignored_line(struct served_store *store);
+/* Returns the store of a current serve line that is no reader, or NULL. */
+struct served_store *stores_find_served(const struct stores *stores, const char *kind, const char *name);
 /* From now on, the placed store never bootstraps. Unless it is moving here or away, it counts for stores_can_serve. */
 void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, bool is_moving);
 void stores_hand_over(struct served_store *store, msec now, uint8_t voters); /* see pool_driver_ops.hand_over */

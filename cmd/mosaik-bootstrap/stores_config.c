@@ -39,7 +39,15 @@ static void add(void *self, const struct store_line *line)
 	struct stores *stores = self;
 	struct served_store **slot = &stores->first, *store;
 	struct store_line taken = *line;
+	struct id group;
 
+	if (!line->key_path && store_line_group(&taken, stores->session->common, &group)) {
+		id_set_add(&stores->lines, &group);
+		if (id_set_has(&stores->adopted, &group)) {
+			store_line_fini(&taken);
+			return;
+		}
+	}
 	for (; *slot; slot = &(*slot)->next) {
 		store = *slot;
 		if (store->source != SOURCE_LINE || strcmp(store->host.line.kind, line->kind) != 0 ||
@@ -86,6 +94,8 @@ void stores_configure(struct stores *stores, const struct texts *lines)
 {
 	for (struct served_store *store = stores->first; store; store = store->next)
 		store->is_configured = store->source != SOURCE_LINE;
+	id_set_fini(&stores->lines);
+	stores->lines = (struct id_set){0};
 	for (size_t i = 0; i < lines->count; i++)
 		serve_line_read(lines->text[i], add, stores);
 	/* Removed stores count too: each stays listed until it has left, which a last replica never does. */
@@ -98,16 +108,86 @@ void stores_configure(struct stores *stores, const struct texts *lines)
 
 /* ---- the pool ---- */
 
-struct served_store *stores_add(struct stores *stores, const struct store_line *line)
+void stores_set_adopted(struct stores *stores, const struct id *group, bool is_adopted)
 {
-	struct served_store **slot = &stores->first;
+	if (is_adopted)
+		id_set_add(&stores->adopted, group);
+	else
+		id_set_remove(&stores->adopted, group);
+}
+
+bool stores_has_ignored_line(struct served_store *store)
+{
+	struct id group;
+
+	return store->host.line.adoption != 0 && store->stores->lines.count > 0 &&
+		store_line_group(&store->host.line, store->stores->session->common, &group) &&
+		id_set_has(&store->stores->lines, &group);
+}
+
+void stores_warn_of_ignored_line(struct served_store *store)
+{
+	if (stores_has_ignored_line(store))
+		warn("%s '%s' is placed by the pool, so its serve line has no effect; remove that line", store->host.line.kind,
+			store->host.line.name);
+}
+
+static struct served_store *find_line(const struct stores *stores, const char *kind, const char *name)
+{
+	struct served_store *store = stores->first;
+
+	while (store &&
+		(store->source != SOURCE_LINE || strcmp(store->host.line.kind, kind) != 0 ||
+			strcmp(store->host.line.name, name) != 0))
+		store = store->next;
+	return store;
+}
+
+struct served_store *stores_find_served(const struct stores *stores, const char *kind, const char *name)
+{
+	struct served_store *store = find_line(stores, kind, name);
+
+	return store && store->is_configured && store->host.line.preference != PREFER_OBSERVER ? store : NULL;
+}
+
+/* Returns NULL if no serve line has opened that group. The line's other options last until the daemon restarts. */
+static struct served_store *take_over(struct stores *stores, msec now, struct store_line *adopted)
+{
+	struct served_store *store = find_line(stores, adopted->kind, adopted->name);
+	struct id wanted, present;
+
+	(void)store_line_group(adopted, stores->session->common, &wanted);
+	stores_set_adopted(stores, &wanted, true);
+	if (!store || !store_line_group(&store->host.line, stores->session->common, &present) || !id_equal(&present, &wanted))
+		return NULL;
+	store->source = SOURCE_PLACED;
+	store->is_configured = true;
+	store->removal = (struct group_removal){0};
+	store->conflict = NULL;
+	store_line_fini(&store->corrected);
+	store->host.line.adoption = adopted->adoption;
+	store->host.line.preference = store->host.participant.options.preference = PREFER_NORMAL;
+	if (stores_group(store))
+		participant_adopt(&store->host.participant, now, adopted->adoption);
+	if (store->phase == STORE_CLOSED && store->retry_at > now)
+		store->retry_at = now;
+	store_line_fini(adopted);
+	return store;
+}
+
+struct served_store *stores_add(struct stores *stores, msec now, const struct store_line *line)
+{
+	struct store_line taken = *line;
+	struct served_store *store = line->adoption != 0 ? take_over(stores, now, &taken) : NULL, **slot = &stores->first;
 
 	while (*slot)
 		slot = &(*slot)->next;
-	*slot = new_store(stores, line, line->family == FAMILY_REGISTRY ? SOURCE_REGISTRY : SOURCE_FOUNDING);
-	store_schedule_wake(&stores->schedule, &(*slot)->scheduled);
+	if (!store)
+		store = *slot = new_store(stores, line, line->family == FAMILY_REGISTRY ? SOURCE_REGISTRY : SOURCE_FOUNDING);
+	stores_wake(store);
+	stores_warn_of_ignored_line(store);
 	needs_stores(stores_count(stores));
-	return *slot;
+	return store;
 }
 
 void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, bool is_moving)

@@ -69,8 +69,17 @@ struct stores {
 	size_t opening;              /* stores in STORE_OPENING */
 	struct memory_claim buffers; /* of those that are not slow */
 	struct store_census *census; /* NULL: no batch is being opened; see begin_batch */
+	struct id_set lines;         /* the groups of the serve lines that have no key file */
+	struct id_set adopted;       /* see stores_set_adopted */
 	bool has_other_key;          /* `data` had a key of `serve` at the time of the census */
 };
+
+void stores_warn_of_ignored_line(struct served_store *store); /* if it has one */
+
+static inline uint64_t generation_of(const struct served_store *store)
+{
+	return store->host.line.adoption != 0 ? store->host.line.adoption : store->host.line.generation;
+}
 
 static inline bool is_open(const struct served_store *store)
 {

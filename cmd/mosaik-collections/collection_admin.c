@@ -42,6 +42,13 @@ int collection_scale_run(const struct collection_invocation *invocation)
 	return placement_scale(&settings->common, &store, settings->id, settings->placement.replicas);
 }
 
+int collection_adopt_run(const struct collection_invocation *invocation)
+{
+	const struct access_target store = {collection_kind_name(invocation->kind), invocation->store};
+
+	return placement_adopt(&invocation->settings->common, &store);
+}
+
 int collection_status_run(const struct collection_invocation *invocation)
 {
 	return repair_status(collection_repair(invocation), STATUS_WHOLE);

@@ -28,6 +28,7 @@ static const struct route {
 	[VERB_DO_CREATE] = {collection_create_run, false, false, true},
 	[VERB_DO_DESTROY] = {collection_destroy_run, false, false, true},
 	[VERB_DO_SCALE] = {collection_scale_run, false, false, true},
+	[VERB_DO_ADOPT] = {collection_adopt_run, false, false, true},
 	[VERB_DO_SERVE] = {collection_serve_run, true, false, false},
 	[VERB_DO_RECOVER] = {collection_recover_run, false, false, false},
 	[VERB_DO_RESOLVE] = {collection_resolve_run, false, false, true},

@@ -12,6 +12,7 @@ typedef int collection_run(const struct collection_invocation *invocation);
 collection_run collection_create_run;
 collection_run collection_destroy_run;
 collection_run collection_scale_run;
+collection_run collection_adopt_run;
 collection_run collection_serve_run;
 collection_run collection_recover_run;
 collection_run collection_resolve_run;

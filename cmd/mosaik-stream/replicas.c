@@ -34,6 +34,11 @@ int replicas_scale(const struct stream_invocation *invocation)
 		settings->placement.replicas);
 }
 
+int replicas_adopt(const struct stream_invocation *invocation)
+{
+	return placement_adopt(&invocation->settings->common, &(struct access_target){STREAM_KIND, invocation->name});
+}
+
 int replicas_destroy(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;

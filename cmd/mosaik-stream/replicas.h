@@ -7,6 +7,7 @@
 int replicas_create(const struct stream_invocation *invocation);
 int replicas_destroy(const struct stream_invocation *invocation);
 int replicas_scale(const struct stream_invocation *invocation);
+int replicas_adopt(const struct stream_invocation *invocation);
 int replicas_serve(const struct stream_invocation *invocation);
 int replicas_status(const struct stream_invocation *invocation);
 int replicas_members(const struct stream_invocation *invocation);

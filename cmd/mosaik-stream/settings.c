@@ -43,6 +43,7 @@ static const struct stream_row subcommands[] = {
 		1},
 	{{"destroy", "STREAM", "delete a placed stream on all hosts", .options = "force id"}, replicas_destroy, 1, 1},
 	{{"scale", "STREAM --replicas N", "change the number of replicas", .options = "replicas id"}, replicas_scale, 1, 1},
+	{{"adopt", "STREAM", "hand a served stream over to the pool", .options = ""}, replicas_adopt, 1, 1},
 	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote reader wan memory-limit"},
 		replicas_serve, 1, 1},
 	{{"info", "STREAM", "print the offsets, size and retention", .options = "local columns id"}, verbs_info, 1, 1},

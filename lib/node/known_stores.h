@@ -81,6 +81,8 @@ struct known_origin {
 /* subject: a group or a stream that the node lists. */
 void known_publish_origin(struct node *node, msec now, const struct id *subject, struct known_origin origin);
 
+void known_publish_group(struct node *node, msec now, const struct id *id); /* the origin of one of the node's groups */
+
 struct known_origin known_origin_of(const struct card *card, const struct id *subject);
 
 bool known_is_daemon(const struct card *card);

@@ -140,7 +140,7 @@ const struct admission *node_group_admission(const struct node *node, const stru
 /* ---- groups ---- */
 
 /* A history that an older version created has no time, and gets the lowest one. */
-static void publish_origin(struct node *node, msec now, const struct id *id)
+void known_publish_group(struct node *node, msec now, const struct id *id)
 {
 	const struct group *group = groups_find(node->groups, id);
 	struct group_hello hello = {0};
@@ -197,7 +197,7 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 	else
 		node_show_group(node, now, group_id(group), join);
 	introduce_new_group(node, now, group_id(group));
-	publish_origin(node, now, group_id(group));
+	known_publish_group(node, now, group_id(group));
 	node_gate_review(node, now);
 	return OK;
 }
@@ -216,7 +216,7 @@ static void quit(struct node *node, msec now, struct id group)
 	own_replicas_end(node, &group, REPLICA_HAS_STOPPED);
 	node_names_remove(node, &group);
 	groups_remove(node->groups, now, &group, &node->outbox);
-	publish_origin(node, now, &group);
+	known_publish_group(node, now, &group);
 	id_set_remove(&card->machines, &group);
 	node_card_remove(node, now, &card->groups, &group);
 }
@@ -272,7 +272,7 @@ bool node_next_group_fact(struct node *node, struct node_fact *fact)
 		fact->kind = NODE_GROUP;
 		fact->group_fact = told.fact;
 		if (told.fact.kind == GROUP_ONLINE || told.fact.kind == GROUP_VOTERS || told.fact.kind == GROUP_DISSOLVED) {
-			publish_origin(node, node->now, &told.group);
+			known_publish_group(node, node->now, &told.group);
 			own_replicas_review(node, &told.group);
 		}
 	}

@@ -42,6 +42,19 @@ small_host() { # SERVE_LINE...
 	mosaik-map put images key other
 }
 
+@test "a write with -w waits for a voter, although a reader answers first" {
+	large_host
+	large=$pid
+	small_host 'map images --reader'
+	mosaik-map put images key value -w "$(scaled 30)"
+	stop "$large"
+	run -124 mosaik-map put images key other -w 30 -W 2
+	mosaik-map put images key other -w "$(scaled 60)" 3>&- &
+	writer=$!
+	large_host
+	wait "$writer"
+}
+
 @test "a reader does not load a stored copy that exceeds its limit, and keeps it" {
 	reader() { ready mosaik-bootstrap -q --name small --data small --memory-limit "$1" --serve 'map images --reader' >/dev/null; }
 	has_copy() { mosaik-catalog metrics small | grep -E '^mosaik_store_memory_bytes.*images.* 4[0-9]{7}$'; }

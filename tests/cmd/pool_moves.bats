@@ -36,6 +36,13 @@ is_intact() {
 	is_intact
 }
 
+@test "rebalance reports a store that it must leave out" {
+	filled
+	crash h3
+	is_reported() { [[ $(mosaik node rebalance 2>&1; echo "$?") = *'error[host-down]'*h3*75 ]]; }
+	eventually is_reported
+}
+
 @test "remove replaces a dead host before it takes its votes" {
 	filled
 	crash h3

@@ -333,11 +333,12 @@ static enum pool_presence find_peer(void *self, const struct id *peer)
 	return PEER_ABSENT;
 }
 
-static void announce_destroyed(void *self, uint64_t generation)
+static void announce_destroyed(void *self, uint64_t generation, const struct pool_record *record)
 {
 	struct pool_sim *sim = ((struct sim_pool_host *)self)->sim;
 	const struct sim_store *store = &sim->store[generation - 1];
 
+	(void)record;
 	pool_sim_require(sim, store->may_be_deleted || store->is_final, "a live store was announced as destroyed");
 }
 
@@ -623,7 +624,7 @@ struct pool_sim *pool_sim_new(uint64_t seed)
 	for (struct sim_pool_host *host = sim->host; host < sim->host + POOL_SIM_HOSTS; host++) {
 		host->sim = sim;
 		host->registry = registry_new();
-		host->planner = (struct pool_planner){look, host};
+		host->planner = (struct pool_planner){.look = look, .self = host};
 		registry_set_planner(&host->registry, &host->planner);
 		pool_sim_wipe(host);
 		pool_sim_start(host);

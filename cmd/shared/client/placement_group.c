@@ -24,7 +24,7 @@ struct id placement_group(const struct pool_record *record, const struct common 
 	const struct pool_spec *spec = &record->spec;
 	struct group_terms terms = {.key = group_key(common, spec->kind, spec->name, NULL),
 		.timing = spec->timing == TIMING_LAN ? raft_timing_lan : raft_timing_default,
-		.generation = record->generation};
+		.generation = record->is_adopted ? 0 : record->generation};
 	struct state state = state_of(spec);
 	struct id group = group_id_of(&terms, &state);
 

@@ -38,15 +38,12 @@ void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, c
 	append(&survey->unsettled, kind, name, text); /* a validator may still be running */
 }
 
-void drain_survey_add_move(struct drain_survey *survey, const char *kind, const char *name, bool has_target)
+void drain_survey_add_move(struct drain_survey *survey, const char *kind, const char *name, const char *obstacle)
 {
-	const char *text = has_target ? "is being moved to another host"
-				      : "fits on no other host of the pool; add one, lower its replicas, or use --force";
-
-	append(&survey->pending, kind, name, text);
-	survey->verifying += has_target;
-	if (!has_target)
-		append(&survey->refusing, kind, name, text);
+	append(&survey->pending, kind, name, obstacle ? obstacle : "is being moved to another host");
+	survey->verifying += obstacle == NULL;
+	if (obstacle)
+		append(&survey->refusing, kind, name, obstacle);
 }
 
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name)

@@ -29,7 +29,8 @@ enum unserved_vote { UNSERVED_ASKED, UNSERVED_VOTER, UNSERVED_UNKNOWN };
 void drain_survey_add(struct drain_survey *survey, const char *kind, const char *name, enum drain_state state);
 /* For a store that this node cannot leave because its own ticket is not valid. */
 void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, const char *name);
-void drain_survey_add_move(struct drain_survey *survey, const char *kind, const char *name, bool has_target); /* placed */
+/* For a placed store. obstacle: why it cannot move, to follow its name; NULL: it can. */
+void drain_survey_add_move(struct drain_survey *survey, const char *kind, const char *name, const char *obstacle);
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name);
 void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, const char *name, enum unserved_vote vote);
 /* Replaces the reasons of all groups that have not been left, because a revoked host can leave none. */

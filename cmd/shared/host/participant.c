@@ -133,6 +133,7 @@ static void prepare(struct participant *participant, msec now, struct async_open
 	const struct participant_options *wanted = &participant->options;
 	struct group_options options = {.state = wanted->state(wanted->self), .external = wanted->external,
 		.preference = wanted->preference, .expect = wanted->expect, .join_only = wanted->join_only,
+		.adoption = wanted->adoption,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
 		.always_merges = wanted->is_lock_group,
 		.durable = wanted->data != NULL, .incarnation = incarnation_tagged(participant_random()),
@@ -467,13 +468,27 @@ void participant_stats(struct participant *participant)
 	session_stats_end(participant->session, &stats);
 }
 
+uint64_t participant_generation(const struct participant *participant)
+{
+	return participant->options.adoption != 0 ? participant->options.adoption : participant->options.generation;
+}
+
+void participant_adopt(struct participant *participant, msec now, uint64_t generation)
+{
+	participant->options.adoption = generation;
+	if (!participant->group)
+		return;
+	group_role_set_adoption(participant->group, generation);
+	known_publish_group(node_of(participant), now, &participant->id);
+}
+
 /* The pool reports two live generations itself. A destroyed one may stay listed for a moment. */
 static bool is_earlier_generation(const struct participant *participant, const struct card *card, const struct id *other)
 {
 	uint64_t generation = known_origin_of(card, other).generation;
 
-	return generation != 0 && generation != participant->options.generation &&
-		(participant->options.generation != 0 || pool_note_is_destroyed(node_catalog(node_of(participant)), other));
+	return generation != 0 && generation != participant_generation(participant) &&
+		(participant_generation(participant) != 0 || pool_note_is_destroyed(node_catalog(node_of(participant)), other));
 }
 
 /* A store that already has a history keeps running, so that its data can be moved. */
@@ -481,7 +496,7 @@ static bool refuse_placed_name(struct participant *participant, const struct car
 {
 	const struct participant_options *options = &participant->options;
 
-	if (options->generation != 0 || known_origin_of(card, other).generation == 0 || !participant->group ||
+	if (participant_generation(participant) != 0 || known_origin_of(card, other).generation == 0 || !participant->group ||
 		group_role(participant->group).has_entries)
 		return false;
 	report("placed", NULL, "%s '%s' is placed by the pool, so it cannot be served; use another name, or destroy it first",
@@ -489,6 +504,17 @@ static bool refuse_placed_name(struct participant *participant, const struct car
 	participant->told_others = participant->is_name_placed = true;
 	participant_halt(participant, EXIT_CONFIG);
 	return true;
+}
+
+/* An adopted store has kept its id, so a new serve line would join it. Only a reader may. */
+static void notice_adoption(struct participant *participant, msec now, const struct card *card)
+{
+	uint64_t generation = participant_generation(participant) == 0 ? known_origin_of(card, &participant->id).generation : 0;
+
+	if (generation != 0 && participant->options.preference == PREFER_OBSERVER)
+		participant_adopt(participant, now, generation);
+	else if (generation != 0)
+		(void)refuse_placed_name(participant, card, &participant->id);
 }
 
 static void tell_other(struct participant *participant, const char *listed)
@@ -508,7 +534,7 @@ static void tell_other(struct participant *participant, const char *listed)
  * A user who forgot -T, --key or --lan would wait for ever for the others of that name. This warns that they are
  * another group.
  */
-static void look_for_others(struct participant *participant)
+static void look_for_others(struct participant *participant, msec now)
 {
 	const struct catalog *catalog = node_catalog(node_of(participant));
 	const struct catalog_peer *peer;
@@ -521,8 +547,10 @@ static void look_for_others(struct participant *participant)
 	while (!participant->told_others && (peer = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
 
-		if (id_set_has(&card->groups, &participant->id))
+		if (id_set_has(&card->groups, &participant->id)) {
+			notice_adoption(participant, now, card);
 			continue;   /* a node serves only one store of a kind and name */
+		}
 		for (size_t i = 0; i < card->name_count && !participant->told_others; i++) {
 			const struct card_name *listed = &card->name[i];
 
@@ -540,7 +568,7 @@ static bool end_destroyed_reader(struct participant *participant)
 {
 	const struct participant_options *options = &participant->options;
 
-	if (options->generation == 0 || options->preference != PREFER_OBSERVER || !participant->group ||
+	if (participant_generation(participant) == 0 || options->preference != PREFER_OBSERVER || !participant->group ||
 		!pool_note_is_destroyed(node_catalog(node_of(participant)), &participant->id))
 		return false;
 	report("destroyed", NULL, "%s '%s' was destroyed", options->kind, options->name);
@@ -556,7 +584,7 @@ void participant_turn(struct participant *participant, msec now)
 	if (participant->group)
 		participant_memory_turn(participant, now);
 	participant_log_turn(participant->log, now);
-	look_for_others(participant);
+	look_for_others(participant, now);
 	if (participant->is_name_placed || end_destroyed_reader(participant))
 		return;
 	known_stores_observe(node_known_stores(node_of(participant)), now, node_catalog(node_of(participant)));

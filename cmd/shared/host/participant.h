@@ -63,7 +63,7 @@ struct participant_options {
 	enum preference preference;
 	uint64_t quota;                  /* bytes; 0 or UINT64_MAX: none */
 	struct memory_shortage *shortage;   /* is set if the store ends, or is not opened, for lack of memory; may be NULL */
-	uint64_t generation;             /* as in group.h */
+	uint64_t generation, adoption;   /* as in group.h */
 	uint8_t expect;
 	uint8_t copies_min;
 };
@@ -129,6 +129,8 @@ bool participant_fact(struct participant *participant, msec now, const struct no
  */
 void participant_stats(struct participant *participant);
 /* To be called once per turn, and after any verb of group.h. */
+void participant_adopt(struct participant *participant, msec now, uint64_t generation); /* sets options.adoption */
+uint64_t participant_generation(const struct participant *participant); /* like group_role_generation */
 void participant_turn(struct participant *participant, msec now);
 /* When participant_turn is due at the latest. */
 msec participant_deadline(const struct participant *participant);

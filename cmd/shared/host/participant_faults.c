@@ -216,7 +216,7 @@ static void warn_if_peers_are_silent(const struct participant *participant)
 	size_t named = participant->session->common->peers.count;
 	size_t answered = node_bootstraps_reached(runtime_node(participant->session->runtime));
 
-	if (answered < named && !group_name_is_internal(participant->listed) && participant->options.generation == 0)
+	if (answered < named && !group_name_is_internal(participant->listed) && participant_generation(participant) == 0)
 		warn("bootstrapped a new, empty %s '%s' although %zu of %zu named peers did not answer; if they have this %s, "
 		     "writes here cause a conflict%s",
 			participant->options.kind, participant->options.name, named - answered, named,

@@ -141,7 +141,7 @@ static void report_retention(struct stream_faults *faults)
 	char in_force[RETENTION_TEXT_SIZE], configured[RETENTION_TEXT_SIZE];
 
 	/* A placed stream has no option that could be corrected. */
-	if (faults->participant->options.generation == 0 && !is_same(retention, faults->in_force) &&
+	if (participant_generation(faults->participant) == 0 && !is_same(retention, faults->in_force) &&
 		!is_same(retention, faults->configured)) {
 		retention_text_format(retention, in_force);
 		retention_text_format(faults->configured, configured);

@@ -21,9 +21,10 @@ struct store_line placed_line_new(const struct pool_record *record)
 		.name = spec->name,
 		.types = spec->types,
 		.capacity = spec->capacity,
-		.generation = record->generation,
+		.generation = record->is_adopted ? 0 : record->generation,
 		.lan = spec->timing == TIMING_LAN});
 
+	line.adoption = record->is_adopted ? record->generation : 0;
 	line.wan = spec->timing == TIMING_WAN;
 	line.quota = spec->quota;
 	line.expect = spec->replicas;
@@ -33,7 +34,7 @@ struct store_line placed_line_new(const struct pool_record *record)
 	return line;
 }
 
-static struct pool_spec spec_of(const struct store_line *line, const struct placement_settings *settings)
+struct pool_spec placed_line_spec(const struct store_line *line)
 {
 	struct pool_spec spec = {.capacity = line->shape.capacity,
 		.quota = line->quota == UINT64_MAX ? 0 : line->quota,
@@ -42,9 +43,18 @@ static struct pool_spec spec_of(const struct store_line *line, const struct plac
 				    : TIMING_DEFAULT,
 		.keep_bytes = line->stream.retention.bytes,
 		.keep_age = line->stream.retention.age,
-		.attempts = line->stream.attempts_max,
-		.replicas = (uint8_t)settings->replicas};
+		.attempts = line->stream.attempts_max};
 	const char *types = group_name_read(line->listed).types;
+
+	snprintf(spec.kind, sizeof spec.kind, "%s", line->kind);
+	snprintf(spec.name, sizeof spec.name, "%s", line->name);
+	snprintf(spec.types, sizeof spec.types, "%.*s", (int)strcspn(types, " "), types);
+	return spec;
+}
+
+static struct pool_spec spec_of(const struct store_line *line, const struct placement_settings *settings)
+{
+	struct pool_spec spec = placed_line_spec(line);
 
 	if (settings->replicas > POOL_REPLICAS_MAX || (settings->replicas != 0 && settings->replicas % 2 == 0))
 		usage_error("--replicas must be 1, 3 or 5");
@@ -52,9 +62,7 @@ static struct pool_spec spec_of(const struct store_line *line, const struct plac
 		usage_error("--on needs a tag of 1 to %d bytes, without control characters", POOL_NAME_MAX);
 	if (settings->tag)
 		(void)options_id("tag", settings->tag);
-	snprintf(spec.kind, sizeof spec.kind, "%s", line->kind);
-	snprintf(spec.name, sizeof spec.name, "%s", line->name);
-	snprintf(spec.types, sizeof spec.types, "%.*s", (int)strcspn(types, " "), types);
+	spec.replicas = (uint8_t)settings->replicas;
 	snprintf(spec.tag, sizeof spec.tag, "%s", settings->tag ? settings->tag : "");
 	return spec;
 }
@@ -89,6 +97,14 @@ uint64_t placed_line_stored_generation(const char *data, const char *kind, const
 	return generation;
 }
 
+/* The id of an adopted store does not contain its generation. */
+static uint64_t generation_in_id(const struct card *card, const struct id *group)
+{
+	uint64_t generation = known_origin_of(card, group).generation;
+
+	return generation == bytes_get_be64(group->byte) ? generation : 0;
+}
+
 static uint64_t listed_generation(const struct catalog *catalog, const struct store_line *line)
 {
 	struct pool_note note;
@@ -100,7 +116,7 @@ static uint64_t listed_generation(const struct catalog *catalog, const struct st
 		for (size_t i = 0; i < card->name_count; i++)
 			if (group_name_matches(card->name[i].text, line->kind, line->name, &types) &&
 				pool_note_read(card, &note) && !pool_note_is_destroyed(catalog, &card->name[i].id))
-				return known_origin_of(card, &card->name[i].id).generation;
+				return generation_in_id(card, &card->name[i].id);
 	}
 	return 0;
 }

@@ -193,6 +193,7 @@ struct participant_options store_line_options(struct store_line *line)
 	options.lan = line->lan;
 	options.wan = line->wan;
 	options.generation = line->generation;
+	options.adoption = line->adoption;
 	options.lease_span = line->lease_span;
 	options.reluctance = line->reluctance;
 	options.external = line->reader != LOG_HAS_NO_READER;

@@ -44,6 +44,7 @@ struct store_line {
 	enum { LOG_HAS_NO_READER, LOG_IS_PRINTED, LOG_HAS_MACHINE } reader;
 	char **argv; /* that state machine, for the daemon; ends with NULL; NULL: none */
 	uint64_t snapshot_every;
+	uint64_t adoption; /* as in group.h */
 	uint64_t quota; /* bytes; 0 or UINT64_MAX: none */
 	uint8_t expect;
 	enum preference preference;

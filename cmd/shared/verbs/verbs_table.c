@@ -30,6 +30,8 @@
 		"Delete a store that create has made. Without --force, it must be empty."}, .action = VERB_DO_DESTROY}, \
 	{{"scale", "STORE --replicas N", "change the number of replicas", "replicas id", \
 		"Give a placed store --replicas N, and wait until it has them."}, .action = VERB_DO_SCALE}, \
+	{{"adopt", "STORE", "hand a served store over to the pool", "", \
+		"Make a store that serve lines run a placed one. No data is copied."}, .action = VERB_DO_ADOPT}, \
 	{{"serve", "STORE... | STORE -", "run a replica", \
 		"data lan expect keep-vote reader wan memory-limit quota" more, \
 		"Run a replica of each STORE until a signal arrives. Without --data, the\n" \

@@ -17,14 +17,14 @@ void group_client_end_idle(struct group_client *client, msec now)
 }
 
 /*
- * The member is read-only, perhaps because it is being drained, and all others were tried. That is final only if the catalog is
- * recent and no member has accepted a write, because the others may have failed long ago.
+ * The member is read-only, perhaps because it is being drained, and all others were tried. That is final only after the
+ * wait, and if the catalog is recent. A client that has already written also gets the time to replace a lost member.
  */
 bool group_client_seek_writable(struct group_client *client, msec now)
 {
-	bool is_outage = client->session.trail.position > 0 && now - client->waits_from - GRACE < client->options.wait;
+	msec waited = now - client->waits_from - (client->session.trail.position > 0 ? GRACE : 0);
 
-	if (!is_outage && now - client->fetch->answered_at < GRACE)
+	if (waited >= client->options.wait && now - client->fetch->answered_at < GRACE)
 		return false;
 	client->delivery = DELIVERY_NONE;
 	id_table_fini(&client->tried);

@@ -50,6 +50,7 @@ struct group_options {
 	enum preference preference;
 	uint8_t expect;                  /* eligible members that must be seen before a group is born; 0: 1 */
 	bool join_only;                  /* never begins a group */
+	uint64_t adoption;               /* the generation under which the pool has adopted a served store; 0: none */
 	bool durable;                    /* false: there are no PERSIST effects, and everything counts as durable at once */
 	bool tell_applied;               /* GROUP_APPLIED for every command */
 	bool tell_changes;               /* GROUP_CHANGED for every change */

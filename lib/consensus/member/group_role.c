@@ -44,7 +44,7 @@ bool group_role_is_current_leader(const struct group *group)
 
 void group_role_finalize(struct group *group, msec now)
 {
-	ASSERT(group->options.terms.generation != 0); /* older versions would ignore the entry */
+	ASSERT(group_role_generation(group) != 0); /* older versions would ignore the entry */
 	group->now = now;
 	group->dirty = true;
 	if (group_role_is_current_leader(group) && group->replica.index == raft_last(group->raft))
@@ -59,7 +59,12 @@ const struct configuration *group_role_voters(const struct group *group, struct 
 
 uint64_t group_role_generation(const struct group *group)
 {
-	return group->options.terms.generation;
+	return group->options.adoption != 0 ? group->options.adoption : group->options.terms.generation;
+}
+
+void group_role_set_adoption(struct group *group, uint64_t generation)
+{
+	group->options.adoption = generation;
 }
 
 void group_role_set_expect(struct group *group, uint8_t expect)

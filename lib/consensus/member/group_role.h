@@ -41,7 +41,8 @@ bool group_role_is_current_leader(const struct group *group);
 void group_role_finalize(struct group *group, msec now);
 /* The configuration at the end of the log, and this member. Borrowed; NULL: it has no entries. */
 const struct configuration *group_role_voters(const struct group *group, struct member *self);
-uint64_t group_role_generation(const struct group *group); /* of its terms */
+uint64_t group_role_generation(const struct group *group); /* of its terms, or of its adoption; 0: it is served */
+void group_role_set_adoption(struct group *group, uint64_t generation);
 
 void group_role_set_expect(struct group *group, uint8_t expect); /* of a group that has a history, for its health */
 

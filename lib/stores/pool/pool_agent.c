@@ -183,7 +183,7 @@ static bool same_hosts(const struct pool_record *a, const struct pool_record *b)
 {
 	for (size_t i = 0; i < a->hosts && i < b->hosts; i++)
 		if (!id_equal(&a->host[i].peer, &b->host[i].peer) || a->host[i].state != b->host[i].state ||
-			strcmp(a->host[i].name, b->host[i].name) != 0)
+			a->host[i].line != b->host[i].line || strcmp(a->host[i].name, b->host[i].name) != 0)
 			return false;
 	return a->hosts == b->hosts && a->spec.replicas == b->spec.replicas;
 }
@@ -277,7 +277,7 @@ static void delete_copy(struct pool_agent *agent, struct pool_copy *copy, const 
 	if (copy->phase >= COPY_CLOSING)
 		return;
 	copy->phase = COPY_CLOSING;
-	agent->ops->announce_destroyed(agent->driver, record->generation);
+	agent->ops->announce_destroyed(agent->driver, record->generation, record);
 }
 
 static void act(struct agent_pass *pass, enum pool_action action, struct pool_copy *copy, const struct pool_record *next)
@@ -426,7 +426,8 @@ static void exchange_tombstones(struct agent_pass *pass)
 		if (!tombstones_add(own, tombstone))
 			continue;
 		pass->agent->memory_disk.is_due = true;
-		pass->agent->ops->announce_destroyed(pass->agent->driver, tombstone.generation);
+		pass->agent->ops->announce_destroyed(pass->agent->driver, tombstone.generation, NULL);
+		(void)number_table_remove(&pass->agent->moved, tombstone.generation);
 	}
 	for (size_t n = tombstones_count(own); n-- > 0;) {
 		struct tombstone tombstone = tombstones_at(own, n);
@@ -462,7 +463,7 @@ static void step_records(struct agent_pass *pass)
 		}
 		if (record.phase == POOL_DESTROYING &&
 			tombstones_add(&agent->doomed, (struct tombstone){record.generation, record.changed_at}))
-			agent->ops->announce_destroyed(agent->driver, record.generation);
+			agent->ops->announce_destroyed(agent->driver, record.generation, &record);
 		if (pass->view->leads) {
 			review_record(pass, &record);
 			plan_move(pass, record);
@@ -573,6 +574,18 @@ void pool_agent_on_result(struct pool_agent *agent, msec now, bool is_done)
 	agent->access = REGISTRY_IDLE;
 	agent->read_at = is_done ? now : now + RETRY_AFTER / 4;
 	pool_agent_wake(agent, now);
+}
+
+static uint64_t weight_of(const struct tombstones *set)
+{
+	return set->by_time.weight + set->by_generation.weight;
+}
+
+uint64_t pool_agent_memory(const struct pool_agent *agent)
+{
+	return weight_of(&agent->memory.tombstones) + weight_of(&agent->doomed) +
+		agent->copies.count * sizeof(struct pool_copy) +
+		(agent->copies.count + agent->moved.count) * 2 * sizeof *agent->copies.slot;
 }
 
 bool pool_agent_has_opened(const struct pool_agent *agent)

@@ -65,7 +65,7 @@ struct pool_driver_ops {
 	void (*propose)(void *self, struct bytes command); /* pool_agent_on_result */
 	enum pool_presence (*presence)(void *self, const struct id *peer);
 	/* These two may be repeated. */
-	void (*announce_destroyed)(void *self, uint64_t generation);
+	void (*announce_destroyed)(void *self, uint64_t generation, const struct pool_record *record); /* it may be NULL */
 	void (*announce_replaced)(void *self, const struct id *peer); /* by us, or by a repair */
 };
 
@@ -97,7 +97,7 @@ struct pool_agent {
 	struct pool_disk_task memory_disk;
 	/* The records that were seen as DESTROYING in this run. They are never registered as tombstones. */
 	struct tombstones doomed;
-	struct number_table moved; /* the generations whose copies were handed over in this run; the values are the agent */
+	struct number_table moved; /* the live stores whose copies were handed over in this run; the values are the agent */
 	struct pool_absences absences; /* while it leads the registry */
 	enum { REGISTRY_IDLE, REGISTRY_READING, REGISTRY_FRESH, REGISTRY_WRITING } access;
 	msec started_at, read_at; /* read_at: the earliest time for the next read */
@@ -131,6 +131,7 @@ struct agent_view {
 void pool_agent_turn(struct pool_agent *agent, msec now, const struct agent_view *view);
 msec pool_agent_deadline(const struct pool_agent *agent);
 
+uint64_t pool_agent_memory(const struct pool_agent *agent); /* bytes on the heap */
 /* Whether every copy that was on disk at the start has been opened, or is being deleted. */
 bool pool_agent_has_opened(const struct pool_agent *agent);
 /* Whether the daemon holds all stores of its host name. A new daemon must have read the registry for that. */

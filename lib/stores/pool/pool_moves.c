@@ -297,7 +297,7 @@ static size_t choose_source(const struct move_planner *planner, const struct poo
 	}
 	size_t lost = planner->is_paused ? NO_HOST : find_lost(planner, record);
 
-	return lost != NO_HOST ? lost : find_drained(view, record);
+	return lost != NO_HOST || pool_record_has_line(record, LINE_IGNORED) ? lost : find_drained(view, record);
 }
 
 /* The full host keeps its partial copy until the move has ended, so it is not chosen again. */
@@ -339,6 +339,8 @@ enum move_verdict move_plan_repair(struct move_planner *planner, struct pool_rec
 		return replace_full_target(planner, record);
 	if (staying > record->spec.replicas && pool_record_count(record, POOL_HOST_LEAVING) > 0)
 		return MOVE_WAITS;
+	if (staying > record->spec.replicas && source == NO_HOST && pool_record_has_line(record, LINE_IGNORED))
+		return MOVE_AWAITS_LINES;
 	if (staying > record->spec.replicas)
 		return begin_move(planner, record, source != NO_HOST ? source : find_surplus(planner, &view, record), NULL);
 	view = look(planner->registry, &record->spec);
@@ -361,7 +363,14 @@ enum move_verdict move_plan_balance(struct move_planner *planner, struct pool_re
 	struct host_rank worst_rank = {0};
 	size_t worst = NO_HOST;
 
-	if (record->phase != POOL_LIVE || pool_record_is_moving(record))
+	if (record->phase != POOL_LIVE)
+		return MOVE_NONE;
+	if (pool_record_has_line(record, LINE_IGNORED))
+		return MOVE_AWAITS_LINES;
+	for (size_t i = 0; i < record->hosts; i++)
+		if (pool_host_stays(&record->host[i]) && !find_present(&view, &record->host[i].peer))
+			return MOVE_HOST_IS_DOWN;
+	if (pool_record_is_moving(record))
 		return MOVE_NONE;
 	for (size_t i = 0; i < record->hosts; i++) {
 		const struct pool_candidate *source = find_present(&view, &record->host[i].peer);

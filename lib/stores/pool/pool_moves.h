@@ -18,6 +18,8 @@ enum move_verdict {
 	MOVE_WAITS, /* for another move */
 	MOVE_LACKS_QUORUM,
 	MOVE_LACKS_HOST,
+	MOVE_HOST_IS_DOWN, /* a store is balanced only while all its hosts are up */
+	MOVE_AWAITS_LINES, /* while an adopted store has a serve line, only its dead hosts are replaced */
 	MOVE_IS_PAUSED /* too many hosts are absent for a timed repair */
 };
 

@@ -99,21 +99,25 @@ const char *pool_spec_difference(const struct pool_spec *wanted, const struct po
 
 void pool_record_encode(const struct pool_record *record, struct buffer *out)
 {
-	cbor_put_array(out, RECORD_FIELDS);
+	cbor_put_array(out, RECORD_FIELDS + record->is_adopted);
 	cbor_put_uint(out, record->generation);
 	pool_spec_put(out, &record->spec);
 	cbor_put_uint(out, record->phase);
 	cbor_put_uint(out, (uint64_t)record->changed_at);
 	cbor_put_array(out, record->hosts);
 	for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++) {
-		cbor_put_array(out, HOST_FIELDS);
+		cbor_put_array(out, HOST_FIELDS + record->is_adopted);
 		cbor_put_id(out, &host->peer);
 		cbor_put_text(out, bytes_of_text(host->name));
 		cbor_put_uint(out, host->run);
 		cbor_put_uint(out, host->state);
 		cbor_put_uint(out, host->voters.digest);
 		cbor_put_uint(out, host->voters.count);
+		if (record->is_adopted)
+			cbor_put_uint(out, host->line);
 	}
+	if (record->is_adopted)
+		cbor_put_bool(out, true);
 }
 
 enum error pool_record_decode(struct bytes encoded, struct pool_record *out)
@@ -121,21 +125,25 @@ enum error pool_record_decode(struct bytes encoded, struct pool_record *out)
 	struct cbor in;
 
 	*out = (struct pool_record){0};
-	cbor_init_array(&in, encoded, RECORD_FIELDS);
+	out->is_adopted = cbor_init_list(&in, encoded, RECORD_FIELDS + 1) > RECORD_FIELDS;
 	out->generation = cbor_uint(&in);
 	pool_spec_get(&in, &out->spec);
 	out->phase = (enum pool_phase)cbor_uint_up_to(&in, POOL_DESTROYING);
 	out->changed_at = (msec)cbor_uint_up_to(&in, INT64_MAX / 2);
 	out->hosts = cbor_array(&in, POOL_HOSTS_MAX);
 	for (struct pool_host *host = out->host; host < out->host + out->hosts; host++) {
-		cbor_array_of(&in, HOST_FIELDS);
+		cbor_array_of(&in, HOST_FIELDS + out->is_adopted);
 		host->peer = cbor_id(&in);
 		get_text(&in, host->name, sizeof host->name);
 		host->run = cbor_uint(&in);
 		host->state = (enum pool_host_state)cbor_uint_up_to(&in, POOL_HOST_LEAVING);
 		host->voters.digest = cbor_uint(&in);
 		host->voters.count = (uint8_t)cbor_uint_up_to(&in, VOTERS_MAX);
+		if (out->is_adopted)
+			host->line = (enum pool_line)cbor_uint_up_to(&in, LINE_IN_FORCE);
 	}
+	if (out->is_adopted && !cbor_bool(&in))
+		cbor_fail(&in);
 	if (cbor_end(&in) != OK || out->generation == 0 || out->spec.replicas == 0 || !pool_spec_is_valid(&out->spec))
 		return ERROR_MALFORMED;
 	return OK;
@@ -167,6 +175,19 @@ size_t pool_record_count(const struct pool_record *record, enum pool_host_state 
 size_t pool_record_count_staying(const struct pool_record *record)
 {
 	return pool_record_count(record, POOL_HOST_LISTED) + pool_record_count(record, POOL_HOST_JOINING);
+}
+
+bool pool_host_has_line(const struct pool_host *host, enum pool_line at_least)
+{
+	return pool_host_stays(host) && host->line >= at_least;
+}
+
+bool pool_record_has_line(const struct pool_record *record, enum pool_line at_least)
+{
+	for (size_t i = 0; i < record->hosts; i++)
+		if (pool_host_has_line(&record->host[i], at_least))
+			return true;
+	return false;
 }
 
 bool pool_record_is_moving(const struct pool_record *record)

@@ -1,7 +1,8 @@
 /*
  * pool_record.h - the record of a placed store, which the registry (registry.h) and each of its replicas keep.
  *
- *      record = [generation, spec, phase, changed at, [[peer, host name, run, state, voters digest, voters count]...]]
+ *      record = [generation, spec, phase, changed at, [host...]], and `true` if the store was adopted
+ *      host   = [peer, host name, run, state, voters digest, voters count], and `line` if the store was adopted
  *      spec   = [kind, name, types, capacity, quota, timing, keep bytes, keep age, attempts, replicas, tag]
  *
  *      FOUNDING --- its leader ---> LIVE <--- it has data --- CHECKING
@@ -49,6 +50,13 @@ enum pool_host_state {
 	POOL_HOST_LEAVING /* the source of a move, until it has no vote */
 };
 
+/* The serve line that a host has for an adopted store. */
+enum pool_line {
+	LINE_NONE,
+	LINE_IGNORED, /* the record owns the host's copy */
+	LINE_IN_FORCE /* the host has yet to store the record */
+};
+
 /* The voters in the last configuration of one replica's log. All zero: that replica is no voter, or they are changing. */
 struct pool_voters {
 	uint64_t digest;
@@ -61,10 +69,12 @@ struct pool_host {
 	uint64_t run; /* the run of the daemon that may found the store; 0: none */
 	enum pool_host_state state;
 	struct pool_voters voters; /* POOL_HOST_DELETED: when it closed its copy */
+	enum pool_line line;
 };
 
 struct pool_record {
 	uint64_t generation; /* random, and never 0 */
+	bool is_adopted; /* it was served before, so its group id does not contain the generation */
 	struct pool_spec spec;
 	enum pool_phase phase;
 	msec changed_at; /* wall clock: when the phase began */
@@ -85,6 +95,8 @@ size_t pool_record_find(const struct pool_record *record, const struct id *peer)
 bool pool_host_stays(const struct pool_host *host); /* it is LISTED or JOINING */
 size_t pool_record_count(const struct pool_record *record, enum pool_host_state state);
 size_t pool_record_count_staying(const struct pool_record *record);
+bool pool_host_has_line(const struct pool_host *host, enum pool_line at_least); /* false if the host does not stay */
+bool pool_record_has_line(const struct pool_record *record, enum pool_line at_least); /* any of its hosts */
 bool pool_record_is_moving(const struct pool_record *record); /* it does not have exactly its replicas, all LISTED */
 /* For POOL_DESTROYING: whether the remaining copies can never commit another write, so that the name may be used again. */
 bool pool_record_is_destroyed(const struct pool_record *record);

@@ -2,6 +2,7 @@
 #include "stores/pool/pool_request.h"
 
 #include "core/wire/cbor.h"
+#include "stores/pool/pool_adoption.h"
 #include "stores/pool/pool_moves.h"
 
 /* ---- encoding ---- */
@@ -20,7 +21,7 @@ enum error pool_request_decode(struct bytes encoded, struct pool_request *out)
 	struct cbor in;
 
 	cbor_init_array(&in, encoded, 4);
-	out->verb = (enum pool_verb)cbor_uint_up_to(&in, POOL_REBALANCE);
+	out->verb = (enum pool_verb)cbor_uint_up_to(&in, POOL_ADOPT);
 	pool_spec_get(&in, &out->spec);
 	out->generation = cbor_uint(&in);
 	out->peer = cbor_id(&in);
@@ -51,7 +52,7 @@ static size_t records_needed(enum pool_verdict verdict)
 {
 	if (verdict == POOL_IS_AMBIGUOUS)
 		return 2;
-	return verdict == POOL_FOUND || verdict == POOL_DIFFERS ||
+	return verdict == POOL_FOUND || verdict == POOL_DIFFERS || verdict == POOL_HOST_IS_DOWN ||
 		(verdict >= POOL_AWAITS_FOUNDERS && verdict <= POOL_AWAITS_MOVES);
 }
 
@@ -124,6 +125,29 @@ static enum pool_verdict decide_create(const struct registry *registry, const st
 	return POOL_NEEDS_CHANGE;
 }
 
+static enum pool_verdict decide_adoption(const struct registry *registry, const struct pool_view *view,
+	const struct pool_spec *spec, struct pool_answer *answer, struct registry_changes *changes)
+{
+	struct pool_served served = {0};
+
+	find_records(registry, spec, 0, answer);
+	if (answer->records > 0) {
+		enum pool_verdict verdict = judge_existing(&answer->record[0].spec, answer);
+
+		return verdict == POOL_DONE && pool_record_has_line(&answer->record[0], LINE_IN_FORCE) ? POOL_AWAITS_ADOPTION
+												       : verdict;
+	}
+	registry->planner->find_served(registry->planner->self, spec, &served);
+	if (served.state == SERVED_ELSEWHERE && view->name_use == NAME_IS_PLACED)
+		return POOL_AWAITS_RECORD;
+	enum pool_verdict verdict = pool_adoption_plan(registry, view, &served, &answer->record[0]);
+
+	answer->records = verdict == POOL_AWAITS_MEMBERS;
+	if (verdict == POOL_NEEDS_CHANGE)
+		registry_put(changes, registry, &answer->record[0], IF_NONE_ADDED);
+	return verdict;
+}
+
 static enum pool_verdict decide_scale(const struct registry *registry, uint8_t replicas, struct pool_answer *answer,
 	struct registry_changes *changes)
 {
@@ -161,6 +185,8 @@ static enum pool_verdict decide_change(const struct registry *registry, const st
 	answer->record[answer->records++] = record;
 	if (record.phase == POOL_DESTROYING)
 		return POOL_AWAITS_DELETION;
+	if (pool_record_has_line(&record, LINE_IGNORED))
+		return POOL_AWAITS_LINES;
 	if (request->verb == POOL_SCALE)
 		return decide_scale(registry, request->spec.replicas, answer, changes);
 	if (request->verb == POOL_DESTROY && record.phase != POOL_LIVE)
@@ -201,23 +227,40 @@ static enum pool_verdict decide_removal(struct move_planner *planner, const stru
 	return changes->count > 0 ? POOL_NEEDS_CHANGE : answer->records > 0 ? POOL_AWAITS_MOVES : POOL_DONE;
 }
 
+static enum pool_verdict balance_verdict(struct move_planner *planner, enum move_verdict verdict,
+	const struct pool_record *record)
+{
+	if (verdict == MOVE_WAITS || (verdict != MOVE_AWAITS_LINES && is_advancing(planner, *record)))
+		return POOL_AWAITS_MOVES;
+	return verdict == MOVE_AWAITS_LINES ? POOL_AWAITS_LINES : verdict == MOVE_HOST_IS_DOWN ? POOL_HOST_IS_DOWN : POOL_DONE;
+}
+
+/* A store that must be left out is reported once all others have moved. */
 static enum pool_verdict decide_balance(struct move_planner *planner, struct pool_answer *answer,
 	struct registry_changes *changes)
 {
 	const struct registry *registry = planner->registry;
+	enum pool_verdict result = POOL_DONE;
 	struct pool_record record;
 
 	for (size_t n = 0; n < registry_count(registry); n++) {
 		if (!registry_at(registry, n, &record))
 			continue;
-		enum move_verdict verdict = move_plan_balance(planner, &record);
+		enum move_verdict move = move_plan_balance(planner, &record);
 
-		if (verdict == MOVE_PLANNED)
+		if (move == MOVE_PLANNED) {
 			registry_put(changes, registry, &record, IF_UNCHANGED);
-		else if (answer->records == 0 && (verdict == MOVE_WAITS || is_advancing(planner, record)))
-			answer->record[answer->records++] = record;
+		} else if (result != POOL_AWAITS_MOVES) {
+			enum pool_verdict verdict = balance_verdict(planner, move, &record);
+
+			if (verdict == POOL_DONE)
+				continue;
+			result = verdict;
+			answer->record[0] = record;
+			answer->records = 1;
+		}
 	}
-	return changes->count > 0 ? POOL_NEEDS_CHANGE : answer->records > 0 ? POOL_AWAITS_MOVES : POOL_DONE;
+	return changes->count > 0 ? POOL_NEEDS_CHANGE : result;
 }
 
 static enum pool_verdict decide_moves(const struct registry *registry, const struct pool_request *request,
@@ -250,6 +293,8 @@ void pool_request_decide(const struct registry *registry, const struct pool_requ
 		answer->verdict = POOL_IS_SPLIT;
 	else if (request->verb == POOL_CREATE)
 		answer->verdict = decide_create(registry, &view, &request->spec, answer, changes);
+	else if (request->verb == POOL_ADOPT)
+		answer->verdict = decide_adoption(registry, &view, &request->spec, answer, changes);
 	else if (request->verb == POOL_REMOVE_HOST || request->verb == POOL_REBALANCE)
 		answer->verdict = decide_moves(registry, request, answer, changes);
 	else

@@ -21,7 +21,8 @@ enum pool_verb {
 	POOL_REMOVE_HOST, /* peer */
 	POOL_LIST, /* generation: the lowest one to list */
 	POOL_SCALE, /* like POOL_DESTROY, with the replicas of the spec */
-	POOL_REBALANCE
+	POOL_REBALANCE,
+	POOL_ADOPT /* the kind and name of the spec */
 };
 
 struct pool_request {
@@ -38,8 +39,13 @@ enum pool_verdict {
 	POOL_AWAITS_FOUNDERS,
 	POOL_AWAITS_CHECK,
 	POOL_AWAITS_DELETION,
+	POOL_AWAITS_MEMBERS, /* the record lists those hosts of a served store that are down, or not in the pool */
+	POOL_AWAITS_ADOPTION, /* by the hosts with LINE_IN_FORCE */
+	POOL_AWAITS_LINES, /* to be removed */
 	POOL_AWAITS_MOVES,
 	POOL_AWAITS_RECORD, /* the store runs, and its leader has yet to register it again */
+	POOL_AWAITS_LEADER, /* of a served store */
+	POOL_ASK_ANOTHER, /* only a member that serves the store knows its options */
 	/* The rest are refusals. */
 	POOL_IS_SPLIT, /* the registry has two histories */
 	POOL_DIFFERS,
@@ -47,6 +53,8 @@ enum pool_verdict {
 	POOL_LACKS_HOSTS,
 	POOL_NOT_FOUND,
 	POOL_IS_AMBIGUOUS,
+	POOL_HOST_IS_DOWN, /* all other stores are balanced */
+	POOL_NOT_ADOPTABLE,
 	POOL_IS_UNFOUNDED, /* no leader can tell whether the store is empty */
 	POOL_NOT_EMPTY, /* only pool_progress_on_answer returns this */
 	POOL_VERDICTS
@@ -75,10 +83,21 @@ struct pool_view {
 /* A move needs more room than a new store, and no pool_name_use. */
 enum pool_purpose { FOR_REQUEST, FOR_MOVE };
 
+/* What a member knows about a store of its own serve lines. */
+struct pool_served {
+	enum { SERVED_ELSEWHERE, SERVED_WITH_SECRET, SERVED_WITHOUT_LEADER, SERVED_SOUNDLY } state;
+	struct pool_spec spec; /* without replicas */
+	msec created; /* the time in the id of its history */
+	size_t hosts; /* its members without readers; it may exceed POOL_HOSTS_MAX */
+	struct pool_host host[POOL_HOSTS_MAX]; /* only their keys and names */
+};
+
 struct pool_planner {
 	/* A spec without a kind matches any store. */
 	void (*look)(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out);
 	void *self;
+	/* Uses the kind and name of the spec. *out is zeroed. */
+	void (*find_served)(void *self, const struct pool_spec *spec, struct pool_served *out);
 };
 
 void pool_request_encode(const struct pool_request *request, struct buffer *out); /* appends */

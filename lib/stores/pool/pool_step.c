@@ -22,7 +22,8 @@ static enum pool_action step_destroyed(const struct step_input *input, struct po
 	enum pool_action action = ACTION_KEEP;
 
 	if (own < next->hosts && next->host[own].state != POOL_HOST_DELETED) {
-		if (input->copy != STEP_DELETED_COPY) /* there may be a directory whose record is damaged */
+		/* There may be a directory whose record is damaged. That of an adopted store may hold a later, served one. */
+		if (input->copy != STEP_DELETED_COPY && !next->is_adopted)
 			return ACTION_DELETE;
 		next->host[own].state = POOL_HOST_DELETED;
 		next->host[own].voters = input->voters;
@@ -62,6 +63,8 @@ static enum pool_action step_departing(const struct step_input *input, enum pool
 		return ACTION_KEEP;
 	if (input->status.departure != DEPARTURE_NONE)
 		return input->status.departure == DEPARTURE_DONE ? ACTION_DELETE_MOVED : ACTION_HAND_OVER;
+	if (input->status.has_line) /* it would serve the store again */
+		return ACTION_REPORT;
 	return has_successors(input) ? ACTION_HAND_OVER : waiting;
 }
 
@@ -125,6 +128,12 @@ enum pool_action pool_step(const struct step_input *input, struct pool_record *n
 		return step_unlisted(input, next);
 	if (strcmp(next->host[own].name, input->self->name) != 0) {
 		memcpy(next->host[own].name, input->self->name, sizeof input->self->name);
+		return ACTION_WRITE;
+	}
+	enum pool_line line = input->status.has_line ? LINE_IGNORED : LINE_NONE;
+
+	if (input->status.has_history && next->host[own].line != line) {
+		next->host[own].line = line;
 		return ACTION_WRITE;
 	}
 	if (next->host[own].state == POOL_HOST_LEAVING)

@@ -28,6 +28,7 @@ struct replica_status {
 	bool is_unused; /* it may be destroyed without --force; only set if it leads */
 	bool is_final; /* it was unused, and refuses all later writes */
 	bool is_complete; /* it follows a leader, and has all the data */
+	bool has_line; /* it was adopted, and the daemon still has a serve line for it */
 	enum pool_departure departure;
 };
 

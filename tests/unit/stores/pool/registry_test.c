@@ -127,7 +127,7 @@ static void a_full_target_is_exchanged_for_another(void **unused)
 {
 	struct pool_candidate pool[] = {{{{1}}, "a", "", 1, 0, OBSTACLE_DRAIN}, {{{2}}, "b", "", 1, 0, OBSTACLE_ROOM},
 		{{{3}}, "c", "", 1, 0, OBSTACLE_ROOM}};
-	const struct pool_planner source = {look, pool};
+	const struct pool_planner source = {.look = look, .self = pool};
 	const struct registry registry = {.planner = &source};
 	struct pool_record record = record_of(1);
 	struct move_planner planner;

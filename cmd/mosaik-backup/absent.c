@@ -7,9 +7,13 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "cmd/shared/client/placement.h"
+#include "cmd/shared/client/placement_group.h"
+#include "core/base/memory.h"
 #include "core/base/table.h"
 #include "cmd/shared/options/state_directory.h"
 #include "io/os/file.h"
+#include "mesh/discovery/pool_note.h"
 
 #define MARKER "backup-forced" /* an empty file; only its modification time counts */
 
@@ -39,15 +43,53 @@ static void write_marker(const struct id *network)
 		warn("cannot write below XDG_STATE_HOME: %s; the next backup warns of these stores again", strerror(error));
 }
 
-void absent_warn(const struct backup_settings *settings, msec now, const struct network_view *view,
-	const struct listed_stores *served)
+struct registry_reading {
+	const struct common *common;
+	struct id_table *placed;
+};
+
+static void add_placed(void *self, const struct pool_record *record)
 {
-	msec forced_ago = marker_age(&settings->common.network);
+	const struct registry_reading *reading = self;
+	struct id group = placement_group(record, reading->common);
+
+	if (record->phase == POOL_LIVE && !id_table_get(reading->placed, &group))
+		id_table_put(reading->placed, &group, memory_copy(&record->spec, sizeof record->spec));
+}
+
+/* The stores do not depend on the registry, so neither does their backup. */
+void absent_read_registry(const struct common *common, struct id_table *placed)
+{
+	if (placement_list(common, add_placed, &(struct registry_reading){common, placed}) != EXIT_YES)
+		warn("the pool's registry was not read, so a placed store without a running replica may go unnoticed");
+}
+
+static void warn_of_placed(const struct catalog *catalog, const struct id_table *placed, struct id_table *seen)
+{
+	char id[ID_SHORT_SIZE];
+
+	for (const struct id_table_slot *slot = placed->slot; slot != NULL && slot < placed->slot + placed->count; slot++) {
+		const struct pool_spec *spec = slot->value;
+
+		if (id_table_get(seen, &slot->key) || pool_note_is_destroyed(catalog, &slot->key))
+			continue;
+		id_table_put(seen, &slot->key, seen);
+		id_format_short(&slot->key, id);
+		warn("%s '%s' (id %s) is not in the backup, because it has no running replica; start one of its hosts, or destroy it",
+			spec->kind, spec->name, id);
+	}
+}
+
+void absent_warn(const struct backup_settings *settings, struct catalog_client *client, const struct network_view *view,
+	const struct listed_stores *served, const struct id_table *placed)
+{
+	msec now = catalog_client_now(client), forced_ago = marker_age(&settings->common.network);
 	struct id_table seen = {0};
 	size_t warnings = 0;
 
 	for (size_t i = 0; i < served->count; i++)
 		id_table_put(&seen, &served->store[i].id, &seen);
+	warn_of_placed(catalog_client_catalog(client), placed, &seen);
 	for (size_t i = 0; i < view->overview.absent.count; i++) {
 		const struct id_table_slot *slot = &view->overview.absent.slot[i];
 

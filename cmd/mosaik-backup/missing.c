@@ -46,7 +46,11 @@ int missing_create(const struct backup_settings *settings, const struct backup_r
 {
 	struct backup_settings at_once = *settings;
 	int status = EXIT_YES;
+	size_t created = 0;
 
+	if (settings->common.rules.count > 0)
+		usage_error(
+			"--create would restore stores without ticket rules, which a placed store cannot have; serve them first");
 	/* Only the wait for the pool is wanted, not that for a first store. */
 	at_once.common.wait = 0;
 	placement_await(&settings->common);
@@ -56,9 +60,17 @@ int missing_create(const struct backup_settings *settings, const struct backup_r
 		const struct backup_store *saved = &request->backup->store[i];
 		const char *name = backup_target_name(request, saved);
 
-		if (backup_is_requested(request, saved) && !is_listed(&listed, saved->shape.kind, name))
-			status = stores_worse(status, create_store(&settings->common, saved, name));
+		if (!backup_is_requested(request, saved) || is_listed(&listed, saved->shape.kind, name))
+			continue;
+		int result = create_store(&settings->common, saved, name);
+
+		created += result == EXIT_YES;
+		status = stores_worse(status, result);
 	}
+	if (created > 0)
+		inform("created %zu store%s; a backup does not record --replicas, --on, --quota, --retry or timings, so these have "
+		       "their defaults",
+			created, created == 1 ? "" : "s");
 	memory_free(listed.store);
 	return status;
 }

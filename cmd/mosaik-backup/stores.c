@@ -11,6 +11,7 @@
 #include "cmd/shared/client/isolation.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/mosaik-backup/absent.h"
+#include "cmd/shared/client/placement.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/group_key.h"
 #include "cmd/shared/options/rules.h"
@@ -56,7 +57,7 @@ static bool read_store(const char *listed, struct backup_target *store)
 static struct listed_stores read_catalog(const struct catalog_client *client)
 {
 	const struct catalog *catalog = catalog_client_catalog(client);
-	struct listed_stores stores = {0};
+	struct listed_stores stores = {.has_registry = placement_has_registry(catalog)};
 	struct id_table seen = {0};
 	size_t capacity = 0;
 
@@ -270,9 +271,12 @@ static void add_new_stores(struct catalog_client *client, struct listed_stores *
 int stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores)
 {
 	struct catalog_client client = {.common = settings->common};
+	struct id_table placed = {0};
 	size_t found = 0;
 	int status;
 
+	if (stores->has_registry)
+		absent_read_registry(&settings->common, &placed);
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
 		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES | REPORT_OF_ABSENT);
@@ -284,9 +288,10 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 		add_new_stores(&client, stores); /* a store that has just been opened is no longer reported as a fault */
 		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
 			found += report_if_missing(stores, &at.from->peer, fault_read(&at.item));
-		absent_warn(settings, catalog_client_now(&client), &view, stores);
+		absent_warn(settings, &client, &view, stores, &placed);
 		view_close(&view);
 	}
+	id_table_free_all(&placed);
 	status = catalog_client_close(&client, EXIT_YES);
 	if (status == EXIT_YES)
 		return found > 0 ? EXIT_UNAVAILABLE : EXIT_YES;

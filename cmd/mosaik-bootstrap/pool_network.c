@@ -65,7 +65,7 @@ void pool_network_publish(struct pool_network *network, msec now, enum pool_stan
 
 	if (free_disk < note->free_disk - note->free_disk / 4 || free_disk > note->free_disk + note->free_disk / 4)
 		note->free_disk = free_disk;
-	if (standing == STANDING_OPEN && !has_room(network, free_disk))
+	if ((standing == STANDING_OPEN || standing == STANDING_TIGHT) && !has_room(network, free_disk))
 		standing = STANDING_FULL;
 	note->standing = standing == STANDING_OPEN && is_tight(network, &disk) ? STANDING_TIGHT : standing;
 	pool_note_format(note, text);

@@ -79,7 +79,8 @@ static struct replica_status inspect_replica(void *self, void *replica)
 
 	(void)self;
 	if (!group)
-		return (struct replica_status){.has_line = stores_has_ignored_line(replica),
+		return (struct replica_status){.is_too_large = stores_is_too_large(replica),
+			.has_line = stores_has_ignored_line(replica),
 			.departure = stores_departure(replica)};
 	const struct group_role role = group_role(group);
 	bool leads = group_role_is_current_leader(group);
@@ -389,6 +390,16 @@ static enum pool_standing standing_of(const struct pool_service *pool, enum drai
 	return !pool->registry && node_gate_network_level(node_of(pool)) < level_latest() ? STANDING_UPGRADING : STANDING_OPEN;
 }
 
+static void publish(struct pool_service *pool, msec now)
+{
+	enum pool_standing standing = pool->standing;
+
+	if (standing == STANDING_OPEN && now < pool->agent.tight_until)
+		standing = pool->agent.too_large > 0 ? STANDING_FULL : STANDING_TIGHT;
+	pool->network.note.incoming = pool->agent.incoming;
+	pool_network_publish(&pool->network, now, standing);
+}
+
 /* ---- the daemon ---- */
 
 static struct pool_self find_self(const struct session *session)
@@ -499,7 +510,7 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 		pool->founding_check_at = now + PUBLISH_EVERY;
 	if (now >= pool->publish_at || standing_of(pool, drain) != pool->standing) {
 		pool->standing = standing_of(pool, drain);
-		pool_network_publish(&pool->network, now, pool->standing);
+		publish(pool, now);
 		pool_network_review_announced(&pool->network, &pool->agent.memory.tombstones);
 		review_voters(pool, now);
 		pool->publish_at = now + PUBLISH_EVERY;
@@ -518,6 +529,8 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 			pool_agent_wake(&pool->agent, now);
 	}
 	pool_agent_turn(&pool->agent, now, &view);
+	if (pool->agent.incoming != pool->network.note.incoming)
+		publish(pool, now);
 	memory_claim_set(&pool->claim, pool_agent_memory(&pool->agent));
 	pool_network_flush(&pool->network, now);
 	for (enum pool_fault fault = 0; fault < POOL_FAULTS; fault++)

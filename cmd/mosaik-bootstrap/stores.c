@@ -744,7 +744,7 @@ static void survey_served(const struct served_store *store, msec now, struct dra
 	else if (is_placed(store) && !survey->is_forced && state != DRAIN_NO_LEADER && state != DRAIN_CONFLICT)
 		drain_survey_add_move(survey, store->host.line.kind, store->host.line.name,
 			store->stores->setup->move_obstacle(store->stores->setup->self, generation_of(store)));
-	else
+	else if (state != DRAIN_MOVING || !awaits_moves(store, survey->is_forced)) /* the registry leaves after the stores */
 		drain_survey_add(survey, store->host.line.kind, store->host.line.name, state);
 }
 

@@ -73,6 +73,7 @@ struct served_store *stores_find_served(const struct stores *stores, const char 
 /* From now on, the placed store never bootstraps. Unless it is moving here or away, it counts for stores_can_serve. */
 void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, bool is_moving);
 void stores_hand_over(struct served_store *store, msec now, uint8_t voters); /* see pool_driver_ops.hand_over */
+bool stores_is_too_large(const struct served_store *store); /* as in struct replica_status */
 enum pool_departure stores_departure(const struct served_store *store);
 /* Closes and frees the store without leaving its group. Returns false, and does nothing, while it is being opened. */
 bool stores_discard(struct served_store *store, msec now);

@@ -210,6 +210,11 @@ void stores_hand_over(struct served_store *store, msec now, uint8_t voters)
 	stores_wake(store);
 }
 
+bool stores_is_too_large(const struct served_store *store)
+{
+	return store->phase == STORE_TOO_LARGE && store->shortage.has_no_vote;
+}
+
 enum pool_departure stores_departure(const struct served_store *store)
 {
 	if (!store->handover.is_done)

@@ -43,6 +43,38 @@ is_intact() {
 	eventually is_reported
 }
 
+@test "a move is shown while it lasts, and a target that lacks the memory is exchanged" {
+	three --memory-limit 1G
+	mosaik map create large
+	seq -f "key%.0f"$'\t'"$(printf '%020000d' 0)" 1500 | mosaik map load large
+	start h4 --expect 3 --memory-limit 32M
+	eventually has_members 4
+	run ! mosaik node drain --data h1 -W 2
+	status_shows() { [[ $(mosaik status) = *$1* ]]; }
+	eventually status_shows 'note: moving: the pool is copying 1 replica '
+	mosaik catalog metrics h4 | grep -x 'mosaik_pool_incoming_replicas 1'
+	start h5 --expect 3 --memory-limit 1G
+	eventually hosts_are large 'h2 h3 h5'
+	eventually has_copies 3
+	mosaik node rebalance
+	eventually mosaik node drain --data h1
+	eventually mosaik status
+	[ "$(mosaik map len large)" = 1500 ]
+}
+
+@test "a backup warns of each placed store without a running replica, even after --force" {
+	three
+	mosaik map create conf
+	start h4 --expect 3 --tag lone
+	eventually has_members 4
+	mosaik set create lone --replicas 1 --on lone
+	crash h4
+	warns() { [[ $(mosaik backup save file --force 2>&1) = *"set 'lone'"*'has no running replica; start one of its hosts'* ]]; }
+	eventually warns
+	warns
+	run -64 mosaik backup restore --create --all file --require-ticket 'hs256 key'
+}
+
 @test "remove replaces a dead host before it takes its votes" {
 	filled
 	crash h3

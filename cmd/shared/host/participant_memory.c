@@ -11,6 +11,7 @@
 #include "cmd/shared/host/participant_data.h"
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_overflow.h"
+#include "consensus/member/group_role.h"
 #include "core/base/minmax.h"
 #include "io/os/memory_left.h"
 #include "io/os/memory_limit.h"
@@ -73,7 +74,7 @@ void participant_memory_describe(const struct memory_shortage *shortage, char *o
 int participant_memory_refuse(const struct participant *participant, enum shortage_phase phase, uint64_t needed)
 {
 	const struct participant_options *options = &participant->options;
-	struct memory_shortage shortage = {phase, needed, least_limit(participant->session), 0};
+	struct memory_shortage shortage = {phase, needed, least_limit(participant->session), 0, false};
 	char text[ENTRY_NAME_MAX];
 
 	shortage.room = node_memory_kept_room(runtime_node(participant->session->runtime), shortage.limit,
@@ -92,7 +93,7 @@ void participant_memory_note_enomem(const struct participant *participant)
 	if (!participant->options.shortage || getrlimit(RLIMIT_DATA, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
 		return;
 	*participant->options.shortage = (struct memory_shortage){SHORTAGE_LOAD, memory_left(UINT64_MAX), limit.rlim_cur,
-		participant_memory_room(participant->session)};
+		participant_memory_room(participant->session), false};
 }
 
 int participant_memory_admit(const struct participant *participant)
@@ -113,9 +114,12 @@ int participant_memory_admit(const struct participant *participant)
 int participant_memory_halted(const struct participant *participant)
 {
 	const struct group *group = participant->group;
+	int status = participant_memory_refuse(participant,
+		group_overflow_is_fetching(group) ? SHORTAGE_FETCH : SHORTAGE_GROWTH, state_memory(group_state(group)));
 
-	return participant_memory_refuse(participant, group_overflow_is_fetching(group) ? SHORTAGE_FETCH : SHORTAGE_GROWTH,
-		state_memory(group_state(group)));
+	if (participant->options.shortage)
+		participant->options.shortage->has_no_vote = !group_role(group).is_voter;
+	return status;
 }
 
 /* ---- warnings ---- */

@@ -17,6 +17,7 @@ struct memory_shortage {
 	enum shortage_phase phase;
 	uint64_t needed; /* a lower bound */
 	uint64_t limit, room; /* of the process, and what that left for the store */
+	bool has_no_vote; /* that is certain */
 };
 
 /* The percentages that were last reported; 0: none. Only the largest store reports the budget of the process. */

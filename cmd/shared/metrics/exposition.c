@@ -10,6 +10,7 @@
 #include "mesh/access/access_policy.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "mesh/discovery/pool_note.h"
 #include "mesh/discovery/replica_note.h"
 
 struct exposed {
@@ -460,6 +461,17 @@ static void print_version(const char *version, FILE *out)
 	fputs("} 1\n", out);
 }
 
+static void print_moves(const struct card *card, FILE *out)
+{
+	struct pool_note note;
+
+	if (pool_note_read(card, &note))
+		fprintf(out,
+			"# HELP mosaik_pool_incoming_replicas Replicas that the pool is moving to this node.\n"
+			"# TYPE mosaik_pool_incoming_replicas gauge\nmosaik_pool_incoming_replicas %" PRIu64 "\n",
+			note.incoming);
+}
+
 /* A spool that was replaced has the directory of its successor, but label sets must be unique. It gets its id instead. */
 static void drop_repeated_labels(struct backlogs *backlogs)
 {
@@ -479,6 +491,7 @@ void exposition_print(struct exposition *exposition, const struct catalog *catal
 	drop_namesakes(exposition, card);
 	print_items(exposition, card, out);
 	print_version(exposition->version, out);
+	print_moves(card, out);
 	print_absent(&exposition->absent, out);
 	for (size_t i = 0; i < exposition->backlogs.count; i++)
 		backlogs_note_version(&exposition->backlogs.row[i],

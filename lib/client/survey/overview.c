@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "mesh/discovery/pool_note.h"
 #include "mesh/discovery/replica_note.h"
 
 static void keep_text(char *out, size_t size, struct bytes text)
@@ -206,6 +207,7 @@ void overview_add_node(struct overview *overview, const struct card *card)
 		.is_producer = card->streams.count > 0};
 	if (card->address_count > 0)
 		node->address = card->address[0];
+	node->incoming = pool_note_incoming(card);
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
 	id_table_put(&overview->nodes, &card->peer, node);
 	for (size_t i = 0; i < card->streams.count; i++)

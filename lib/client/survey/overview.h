@@ -29,6 +29,7 @@ struct overview_node {
 	bool is_daemon, is_replica, is_lock_server, is_producer;
 	uint64_t skills; /* skill.h */
 	uint64_t start; /* of the version of its card */
+	uint64_t incoming; /* replicas that the pool is moving to it */
 	enum report_fate fate; /* FATE_LEFT: it has stopped since the catalog was fetched */
 	enum survey_answer answer;
 	struct fault **fault;

@@ -95,6 +95,7 @@ static const struct problem_kind lock_blocked = {"lock-blocked", OVERVIEW_HEALTH
 	"see 'mosaik group locks --expired'; when a holder's command has ended, run 'mosaik group declare-dead LOCK'"};
 static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTHY,
 	"start more replicas, so that an odd number of them is running, or lower --expect"};
+static const struct problem_kind moving = {"moving", OVERVIEW_HEALTHY, "'mosaik catalog stores' lists them"};
 static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
 	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
 static const struct problem_kind older_host = {"older-host", OVERVIEW_HEALTHY, "upgrade it, or save backups on another host"};
@@ -482,6 +483,17 @@ static void judge_upgrade(struct overview *overview)
 			"all members are upgraded, but %zu group%s cannot use new features yet", count, count == 1 ? "" : "s");
 }
 
+static void judge_moves(struct overview *overview)
+{
+	uint64_t count = 0;
+
+	TABLE_EACH (const struct overview_node, node, &overview->nodes)
+		count += node->incoming;
+	if (count > 0)
+		overview_add_problem(overview, &moving, "the pool is copying %llu replica%s to other hosts",
+			(unsigned long long)count, count == 1 ? "" : "s");
+}
+
 static void judge_stream_names(struct overview *overview)
 {
 	char label[LABEL_SIZE], who[LABEL_SIZE], whom[LABEL_SIZE];
@@ -738,6 +750,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	judge_stream_names(overview);
 	judge_older_hosts(overview);
 	judge_upgrade(overview);
+	judge_moves(overview);
 	judge_keys(overview);
 	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);

@@ -19,8 +19,8 @@ struct id pool_note_id(const struct id *peer, const char *subject)
 
 void pool_note_format(const struct pool_note *note, char out[POOL_NOTE_SIZE])
 {
-	snprintf(out, POOL_NOTE_SIZE, "%016" PRIx64 " %" PRIu64 " %u %s", note->run, note->free_disk >> MIB_SHIFT,
-		(unsigned)note->standing, note->zone);
+	snprintf(out, POOL_NOTE_SIZE, "%016" PRIx64 " %" PRIu64 " %u %" PRIu64 " %s", note->run, note->free_disk >> MIB_SHIFT,
+		(unsigned)note->standing, note->incoming, note->zone);
 }
 
 bool pool_note_read(const struct card *card, struct pool_note *out)
@@ -28,16 +28,24 @@ bool pool_note_read(const struct card *card, struct pool_note *out)
 	struct id id = pool_note_id(&card->peer, POOL_NOTE_SUBJECT);
 	const char *text = card_name(card, &id);
 	struct bytes rest = bytes_of_text(text ? text : ""), run = text_take(&rest, " ");
-	uint64_t mebibytes = 0, standing = 0;
+	uint64_t mebibytes = 0, standing = 0, incoming = 0;
 	uint8_t number[RUN_SIZE];
 
 	if (run.size != 2 * sizeof number || !bytes_get_hex(run, number) ||
 		!text_number(text_take(&rest, " "), UINT64_MAX >> MIB_SHIFT, &mebibytes) ||
-		!text_number(text_take(&rest, " "), STANDING_TIGHT, &standing) || rest.size >= sizeof out->zone)
+		!text_number(text_take(&rest, " "), STANDING_TIGHT, &standing) ||
+		!text_number(text_take(&rest, " "), UINT32_MAX, &incoming) || rest.size >= sizeof out->zone)
 		return false;
-	*out = (struct pool_note){bytes_get_be64(number), mebibytes << MIB_SHIFT, (enum pool_standing)standing, ""};
+	*out = (struct pool_note){bytes_get_be64(number), mebibytes << MIB_SHIFT, (enum pool_standing)standing, incoming, ""};
 	(void)bytes_move_to(&rest, (uint8_t *)out->zone);
 	return true;
+}
+
+uint64_t pool_note_incoming(const struct card *card)
+{
+	struct pool_note note;
+
+	return pool_note_read(card, &note) ? note.incoming : 0;
 }
 
 /* Returns the offset of the id in the text, or SIZE_MAX. */

@@ -1,7 +1,7 @@
 /*
  * pool_note.h - the notes in the card of a daemon with a pool. Each has the id H(peer id || subject), so excerpts can carry it.
  *
- *      "pool"          "RUN FREE STATE ZONE": a hexadecimal number, MiB of free disk, enum pool_standing, and any text or none
+ *      "pool"          "RUN FREE STATE INCOMING ZONE": see struct pool_note. RUN is hexadecimal, and FREE is in MiB
  *      "destroyed"     the first POOL_NOTE_ID_DIGITS of the ids of destroyed stores and replaced daemons, the latest first
  */
 #ifndef DISCOVERY_POOL_NOTE_H
@@ -27,12 +27,14 @@ struct pool_note {
 	uint64_t run;
 	uint64_t free_disk; /* bytes, in whole MiB */
 	enum pool_standing standing;
+	uint64_t incoming; /* replicas that are being moved to this daemon */
 	char zone[ENTRY_HOST_MAX + 1];
 };
 
 struct id pool_note_id(const struct id *peer, const char *subject);
 void pool_note_format(const struct pool_note *note, char out[POOL_NOTE_SIZE]);
 bool pool_note_read(const struct card *card, struct pool_note *out); /* false: the node has no pool */
+uint64_t pool_note_incoming(const struct card *card); /* 0 if the node has no pool */
 
 /* Adds a group to the text of a "destroyed" note, which may be empty. */
 void pool_note_add_destroyed(char text[POOL_NOTE_SIZE], const struct id *group);

@@ -118,12 +118,17 @@ void pool_agent_on_reopened(struct pool_agent *agent, msec now, uint64_t generat
 
 /* ---- one copy ---- */
 
-/* The target of a move does not count, because the store had its replicas without it. */
-static bool is_needed_here(const struct pool_agent *agent, const struct pool_record *record)
+static bool is_move_target(const struct pool_agent *agent, const struct pool_record *record)
 {
 	size_t own = pool_record_find(record, &agent->self.peer);
 
-	return record->phase != POOL_FOUNDING && (own == record->hosts || record->host[own].state != POOL_HOST_JOINING);
+	return own < record->hosts && record->host[own].state == POOL_HOST_JOINING;
+}
+
+/* The target of a move does not count, because the store had its replicas without it. */
+static bool is_needed_here(const struct pool_agent *agent, const struct pool_record *record)
+{
+	return record->phase != POOL_FOUNDING && !is_move_target(agent, record);
 }
 
 static bool must_wait_to_open(struct agent_pass *pass, const struct pool_copy *copy)
@@ -366,6 +371,10 @@ static void step_store(struct agent_pass *pass, const struct pool_record *record
 		input.status = agent->ops->inspect(agent->driver, copy->replica);
 		watch_move(pass, copy, &input);
 	}
+	if (input.status.is_too_large) {
+		agent->too_large++;
+		agent->tight_until = pass->now + POOL_TIGHT_FOR;
+	}
 	enum pool_action action = pool_step(&input, &next);
 
 	if (action == ACTION_DELETE)
@@ -464,6 +473,7 @@ static void step_records(struct agent_pass *pass)
 		if (record.phase == POOL_DESTROYING &&
 			tombstones_add(&agent->doomed, (struct tombstone){record.generation, record.changed_at}))
 			agent->ops->announce_destroyed(agent->driver, record.generation, &record);
+		agent->incoming += record.phase == POOL_LIVE && is_move_target(agent, &record);
 		if (pass->view->leads) {
 			review_record(pass, &record);
 			plan_move(pass, record);
@@ -525,7 +535,7 @@ void pool_agent_turn(struct pool_agent *agent, msec now, const struct agent_view
 		return;
 	agent->due = MSEC_NEVER;
 	agent->turned_at = now;
-	agent->unsettled = 0;
+	agent->unsettled = agent->incoming = agent->too_large = 0;
 	memset(agent->fault, 0, sizeof agent->fault);
 	if (!view->leads)
 		pool_absences_fini(&agent->absences);

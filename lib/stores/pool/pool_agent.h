@@ -17,6 +17,7 @@
 #define POOL_SOLE_WAIT 5000 /* for the registry, before the only replica of a store opens */
 #define POOL_SUCCESSOR_WAIT 3000 /* from the first read, for another key with our host name to answer */
 #define POOL_STUCK_AFTER 30000 /* until a phase other than LIVE is a fault */
+#define POOL_TIGHT_FOR 600000 /* after a copy was too large */
 #define POOL_STRAY_AFTER 15000 /* until an unexplained copy is a fault; longer than an election */
 
 enum copy_phase { COPY_CREATING, COPY_STORED, COPY_OPEN, COPY_CLOSING, COPY_ERASING, COPY_ERASED };
@@ -104,6 +105,9 @@ struct pool_agent {
 	msec first_read_at; /* MSEC_NEVER: none has succeeded */
 	msec due, turned_at;
 	size_t records; /* at the last turn */
+	size_t incoming; /* copies that are being moved here */
+	size_t too_large; /* copies; see struct replica_status */
+	msec tight_until; /* it has had such a copy, so further moves to it would probably fail too */
 	size_t unsettled; /* live stores of our host name that we have yet to take over or open */
 	struct pool_fault_tally fault[POOL_FAULTS];
 };

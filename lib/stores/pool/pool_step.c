@@ -94,6 +94,8 @@ static enum pool_action step_unlisted(const struct step_input *input, struct poo
 		memcpy(next->host[next->hosts++].name, input->self->name, sizeof input->self->name);
 		return ACTION_WRITE;
 	}
+	if (input->predecessor >= next->hosts && input->status.is_too_large && !pool_record_is_moving(next))
+		return ACTION_DELETE_MOVED;
 	if (input->predecessor >= next->hosts)
 		return step_departing(input, ACTION_REPORT);
 	struct pool_host *host = &next->host[input->predecessor];

@@ -5,7 +5,8 @@
  *
  *      1. The registry only suggests hosts. A record that omits a daemon only makes it offer its vote to the other replicas.
  *      2. Only a directory that a founder created, in the run that the record names, may bootstrap the store.
- *      3. Deleting needs positive evidence: a tombstone, a record in the phase DESTROYING, or a completed handover.
+ *      3. Deleting needs positive evidence: a tombstone, a record in the phase DESTROYING, or a completed handover. A copy
+ *         that is too large to open cannot hand over; it goes if it had no vote, and the store has its replicas elsewhere.
  */
 #ifndef POOL_POOL_STEP_H
 #define POOL_POOL_STEP_H
@@ -28,6 +29,7 @@ struct replica_status {
 	bool is_unused; /* it may be destroyed without --force; only set if it leads */
 	bool is_final; /* it was unused, and refuses all later writes */
 	bool is_complete; /* it follows a leader, and has all the data */
+	bool is_too_large; /* it is closed for lack of memory, and had no vote then */
 	bool has_line; /* it was adopted, and the daemon still has a serve line for it */
 	enum pool_departure departure;
 };

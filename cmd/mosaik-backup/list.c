@@ -12,7 +12,7 @@
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/printed.h"
 
-enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID, KEEP };
+enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID, KEEP, STORE };
 
 static const struct column columns[] = {
 	{"name", COLUMN_TEXT},
@@ -25,6 +25,7 @@ static const struct column columns[] = {
 	{"saved", COLUMN_TEXT},
 	{"id", COLUMN_TEXT},
 	{"keep", COLUMN_EXTRA_TEXT},
+	{"store", COLUMN_DETAIL_TEXT},
 	{.name = NULL},
 };
 
@@ -37,6 +38,7 @@ static void print_store(struct listing *listing, const struct backup_store *stor
 
 	backup_types_print(&store->shape, &types);
 	listing_text(listing, NAME, bytes_of_text(store->name));
+	listing_text(listing, STORE, bytes_of_text(store->name));
 	listing_text(listing, KIND, bytes_of_text(backup_kind_name(store->shape.kind)));
 	listing_text(listing, TYPE_NAMES, buffer_bytes(&types));
 	listing_number(listing, CAPACITY, store->shape.capacity);

@@ -20,7 +20,6 @@
 #define MEMORY_FILE "pool"
 #define PLACEMENT_FILE "placement"
 #define DROPPED_PREFIX "dropped-"
-#define STEM_ID_SIZE ((size_t)5) /* bytes; see store_directory_stem */
 
 /* A job may outlive its pool_disk, so the thread uses only its own copies. */
 struct pool_disk_job {
@@ -129,28 +128,15 @@ static void run_store(void *self)
 		job->error = replace_file(path, PLACEMENT_FILE, buffer_bytes(&job->content));
 }
 
-/* Returns whether this is the name of an archive or of a quarantined copy, and sets the first bytes of its group id. */
-static bool read_remnant(const char *name, uint8_t prefix[STEM_ID_SIZE])
-{
-	static const char *const reasons[] = {"damaged-", "replaced-", "archive-", "records-"};
-
-	for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
-		if (text_starts_with(bytes_of_text(name), reasons[i]) && strlen(name) > strlen(reasons[i]) + 2 * STEM_ID_SIZE)
-			return bytes_get_hex(bytes_of(name + strlen(reasons[i]), 2 * STEM_ID_SIZE), prefix);
-	return false;
-}
-
-/* The id of a placed store begins with its generation. */
 static void erase_remnants(const char *data, const struct tombstones *destroyed)
 {
 	DIR *listing = opendir(data);
 	const struct dirent *entry;
-	uint8_t prefix[STEM_ID_SIZE];
 	char path[PATH_MAX];
 
 	while (listing && (entry = readdir(listing)) != NULL)
-		if (read_remnant(entry->d_name, prefix) && tombstones_have_prefix(destroyed, bytes_of(prefix, sizeof prefix)) &&
-			directory_join(data, entry->d_name, path) == 0 && unlink(path) != 0)
+		if (pool_file_is_remnant(entry->d_name, destroyed) && directory_join(data, entry->d_name, path) == 0 &&
+			unlink(path) != 0)
 			directory_remove(path);
 	if (listing)
 		closedir(listing);

@@ -14,7 +14,7 @@
 
 #define REPORT_TIMEOUT 1500 /* msec */
 
-enum { KIND, NAME, REPLICAS, UP, HOSTS, ZONES, SIZE, SOURCE, STATE, ID };
+enum { KIND, NAME, REPLICAS, UP, HOSTS, ZONES, SIZE, SOURCE, STATE, ID, STORE };
 
 static const struct column columns[] = {
 	{"kind", COLUMN_TEXT},
@@ -27,6 +27,7 @@ static const struct column columns[] = {
 	{"source", COLUMN_TEXT},
 	{"state", COLUMN_TEXT},
 	{"id", COLUMN_ID},
+	{"store", COLUMN_DETAIL_TEXT},
 	{.name = NULL},
 };
 
@@ -121,6 +122,7 @@ static void put_row(struct listing *listing, const struct store_list *list, cons
 
 	listing_text(listing, KIND, row->name.kind);
 	listing_name(listing, NAME, &row->id, row->name.name);
+	listing_name(listing, STORE, &row->id, row->name.name);
 	for (size_t i = 0; row->record && i < row->record->hosts; i++)
 		if (row->record->host[i].state != POOL_HOST_REMOVED && row->record->host[i].state != POOL_HOST_DELETED)
 			(void)put_host(listing, list, row, &row->record->host[i].peer, row->record->host[i].name);

@@ -12,11 +12,12 @@
 #include "cmd/shared/options/printed.h"
 #include "core/wire/level.h"
 
-enum { KIND, NAME, STATE };
+enum { KIND, NAME, STATE, STORE };
 static const struct column columns[] = {
 	{"kind", COLUMN_TEXT},
 	{"name", COLUMN_NAME},
 	{"state", COLUMN_TEXT},
+	{"store", COLUMN_DETAIL_TEXT},
 	{.name = NULL},
 };
 
@@ -125,6 +126,7 @@ static int report_groups(const struct tour *tour)
 		status = status == EXIT_YES ? own : status;
 		listing_text(listing, KIND, bytes_of_text(group->kind));
 		listing_name(listing, NAME, &group->link.group, bytes_of_text(group->name));
+		listing_name(listing, STORE, &group->link.group, bytes_of_text(group->name));
 		listing_text(listing, STATE, bytes_of_text(state_of(group)));
 		listing_end_row(listing);
 	}

@@ -39,7 +39,7 @@
 	"still runs on other hosts, whose history conflicts with a recovered one; " \
 	"stop them and move their copies away before you start this host"
 
-enum { KIND, NAME, STATE, VERSION, TERM, INDEX, VOTERS };
+enum { KIND, NAME, STATE, VERSION, TERM, INDEX, VOTERS, STORE };
 
 static const struct column columns[] = {
 	{"kind", COLUMN_TEXT},
@@ -49,6 +49,7 @@ static const struct column columns[] = {
 	{"term", COLUMN_NUMBER},
 	{"index", COLUMN_NUMBER},
 	{"voters", COLUMN_NUMBER},
+	{"store", COLUMN_DETAIL_TEXT},
 	{.name = NULL},
 };
 
@@ -305,6 +306,7 @@ static void put_row(const struct host_recovery *run, struct listing *listing, co
 
 	listing_text(listing, KIND, bytes_of_text(store->label.value[STORE_LABEL_KIND]));
 	listing_name(listing, NAME, &store->group, bytes_of_text(store->label.value[STORE_LABEL_NAME]));
+	listing_name(listing, STORE, &store->group, bytes_of_text(store->label.value[STORE_LABEL_NAME]));
 	listing_text(listing, STATE, bytes_of_text(store->outcome == STORE_RECOVERED ? done : left));
 	if (found->index > 0) {
 		listing_number(listing, VERSION, found->position);

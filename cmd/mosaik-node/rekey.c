@@ -30,12 +30,13 @@
 
 #define UNCHANGED ". Nothing was changed"
 
-enum { KIND, NAME, STATE };
+enum { KIND, NAME, STATE, STORE };
 
 static const struct column columns[] = {
 	{"kind", COLUMN_TEXT},
 	{"name", COLUMN_NAME},
 	{"state", COLUMN_TEXT},
+	{"store", COLUMN_DETAIL_TEXT},
 	{.name = NULL},
 };
 
@@ -382,6 +383,8 @@ static void move_items(struct host_rekey *run)
 			continue;
 		listing_text(listing, KIND, bytes_of_text(item->kind == REKEY_LOCKS ? "locks" : kind));
 		listing_name(listing, NAME, item->kind == REKEY_SPOOL ? &item->stream : &item->to,
+			bytes_of_text(item->kind == REKEY_LOCKS ? "all" : name));
+		listing_name(listing, STORE, item->kind == REKEY_SPOOL ? &item->stream : &item->to,
 			bytes_of_text(item->kind == REKEY_LOCKS ? "all" : name));
 		listing_text(listing, STATE, bytes_of_text(move_item(run, item)));
 		listing_end_row(listing);

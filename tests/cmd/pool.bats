@@ -264,3 +264,24 @@ load pool
 	[ "$(post open map/conf/destroy '{"force":true}')" = 200 ]
 	[ "$(post open map/conf/destroy '{}')" = 404 ]
 }
+
+@test "workers and watchers continue with a store that is created again" {
+	start h1
+	mosaik map create conf
+	mosaik pqueue create jobs
+	mosaik map put conf old 1
+	mosaik pqueue push jobs 1 first first
+	background mosaik map watch conf --initial >changes
+	background mosaik pqueue work jobs --arg -- echo >finished
+	eventually grep old changes
+	eventually grep first finished
+	for store in 'map conf' 'pqueue jobs'; do
+		mosaik "${store% *}" destroy "${store#* }" --force
+		mosaik "${store% *}" create "${store#* }"
+	done
+	mosaik map put conf new 2
+	mosaik pqueue push jobs 1 second second
+	eventually grep new changes
+	eventually grep second finished
+	grep reset changes
+}

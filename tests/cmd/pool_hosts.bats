@@ -123,3 +123,26 @@ load pool
 	[[ $stderr == *"1 without the permission"* ]]
 	MOSAIK_HOST_FILE=writer.host run -77 mosaik bootstrap --pool --data other
 }
+
+@test "a split registry is resolved, and destroy --id chooses between two stores of one name" {
+	start h1
+	mosaik map create conf
+	mosaik map put conf host h1
+	first=$(column conf id)
+	stop h1
+	start h2
+	mosaik map create conf
+	mosaik map put conf host h2
+	start h1
+	is_refused() { [[ $(mosaik set create other -w 1 2>&1) = *'error[conflict]'* ]]; }
+	eventually is_refused
+	history=$(mosaik group status --pool | sed -n 's/^conflict.\([0-9a-f]*\):.*/\1/p' | head -n 1)
+	mosaik group resolve --pool --discard "$history"
+	is_ambiguous() { [[ $(mosaik map destroy conf --force -w 1 2>&1) = *'error[ambiguous]'* ]]; }
+	has_both() { mosaik status | grep 'was created twice'; }
+	eventually has_both
+	is_ambiguous
+	mosaik map destroy conf --force --id "${first:0:10}"
+	eventually has_copies 1
+	[ "$(mosaik map get conf host)" = h2 ]
+}

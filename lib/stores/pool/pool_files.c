@@ -1,9 +1,13 @@
 /* pool_files.c - see pool_files.h. */
 #include "stores/pool/pool_files.h"
 
+#include <string.h>
+
+#include "core/base/text.h"
 #include "core/wire/cbor.h"
 
 #define FORMAT 1
+#define STEM_ID_SIZE ((size_t)5) /* bytes; see store_directory_stem */
 
 static void append_hash(struct buffer *out)
 {
@@ -85,4 +89,17 @@ enum error pool_memory_decode(struct bytes stored, struct pool_memory *out)
 	tombstones_fini(&out->tombstones);
 	*out = (struct pool_memory){0};
 	return ERROR_MALFORMED;
+}
+
+/* The name has the first bytes of the group id, which are those of the generation. */
+bool pool_file_is_remnant(const char *name, const struct tombstones *destroyed)
+{
+	static const char *const reasons[] = {"damaged-", "replaced-", "archive-", "records-"};
+	uint8_t prefix[STEM_ID_SIZE];
+
+	for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
+		if (text_starts_with(bytes_of_text(name), reasons[i]) && strlen(name) > strlen(reasons[i]) + 2 * STEM_ID_SIZE)
+			return bytes_get_hex(bytes_of(name + strlen(reasons[i]), 2 * STEM_ID_SIZE), prefix) &&
+				tombstones_have_prefix(destroyed, bytes_of(prefix, sizeof prefix));
+	return false;
 }

@@ -33,4 +33,7 @@ MUST_CHECK enum error pool_placement_decode(struct bytes stored, struct pool_pla
 void pool_memory_encode(const struct pool_memory *memory, struct buffer *out);
 MUST_CHECK enum error pool_memory_decode(struct bytes stored, struct pool_memory *out);
 
+/* Whether this entry of the data directory is an archive or a quarantined copy of one of these stores. */
+bool pool_file_is_remnant(const char *name, const struct tombstones *destroyed);
+
 #endif

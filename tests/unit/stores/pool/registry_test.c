@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "core/wire/cbor.h"
+#include "stores/pool/pool_files.h"
 #include "stores/pool/pool_moves.h"
 
 static struct pool_record record_of(uint64_t generation)
@@ -144,12 +145,28 @@ static void a_full_target_is_exchanged_for_another(void **unused)
 	move_planner_fini(&planner);
 }
 
+static void a_tombstone_covers_only_the_archives_of_its_store(void **unused)
+{
+	struct tombstones destroyed = {0};
+
+	(void)unused;
+	assert_true(tombstones_add(&destroyed, (struct tombstone){0x0123456789abcdef, 1}));
+	assert_true(pool_file_is_remnant("archive-0123456789-1", &destroyed));
+	assert_true(pool_file_is_remnant("damaged-0123456789-1", &destroyed));
+	assert_false(pool_file_is_remnant("archive-0123456788-1", &destroyed));
+	assert_false(pool_file_is_remnant("archive-01234", &destroyed));
+	assert_false(pool_file_is_remnant("backup-0123456789-1", &destroyed));
+	assert_false(pool_file_is_remnant("0123456789abcdef", &destroyed));
+	tombstones_fini(&destroyed);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_write_fails_if_the_registry_has_changed_since_it_was_planned),
 		cmocka_unit_test(a_snapshot_restores_records_and_tombstones),
 		cmocka_unit_test(a_full_target_is_exchanged_for_another),
+		cmocka_unit_test(a_tombstone_covers_only_the_archives_of_its_store),
 		cmocka_unit_test(only_the_newest_tombstones_are_kept),
 		cmocka_unit_test(the_plan_prefers_a_new_zone_and_uses_a_host_name_once),
 	};

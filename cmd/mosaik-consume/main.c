@@ -712,20 +712,9 @@ static bool may_reader_leave(const struct consume *consume)
 		!consume->worker.is_on;
 }
 
-/* Running commands finish. A consumer that is stopping, or that -e will stop, keeps its status unless a command fails. */
-static void drain_without_reader(struct consume *consume)
-{
-	if (consume->done || consume->settings.end)
-		return;
-	consume->session.died_of = SIGPIPE;
-	finish_with_error(consume, 128 + SIGPIPE);
-	runtime_again(consume->session.runtime);
-}
-
 static void on_signal(void *self, int number)
 {
 	struct consume *consume = self;
-	bool is_first = consume->session.died_of == 0 || consume->session.died_of == SIGPIPE;
 
 	if (consume->session.leaving || (number == SIGPIPE && may_reader_leave(consume)))
 		return;
@@ -733,11 +722,11 @@ static void on_signal(void *self, int number)
 		print_stats(consume, runtime_now(consume->session.runtime));
 		return;
 	}
-	if (number == SIGPIPE && consume->runner)
-		drain_without_reader(consume);
-	else if (number == SIGPIPE)
+	if (number == SIGPIPE) {
 		lose_reader(consume);
-	else if (consume->settings.drain > 0 && is_first && !is_used_up(consume))
+		return;
+	}
+	if (consume->settings.drain > 0 && consume->session.died_of == 0 && !is_used_up(consume))
 		start_drain(consume, runtime_now(consume->session.runtime), number);
 	else
 		stop_by_signal(consume, runtime_now(consume->session.runtime), number);
@@ -771,10 +760,10 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->catalog_due = MSEC_NEVER;
 	consume->drain_until = MSEC_NEVER;
 	consume->framing = settings->common.framing;
-	runtime_mind_reader(consume->session.runtime);
 	if (argv) {
 		consume->runner = runner_new(consume->session.runtime, argv, settings, &consume->acks);
 	} else {
+		runtime_mind_reader(consume->session.runtime);
 		output_hold_reserve(consume->output);
 		if (settings->as && !settings->no_sync && output_sync_writes(consume->output))
 			options.room = settings_room(settings, GROUP_MEMBER_RECORDS_SYNCED);

@@ -44,20 +44,12 @@ finishes_one() { # STATUS PROGRAM...
 	serve
 	finishes_one 141 "${map_watch[@]}"
 	finishes_one 141 "${catalog_watch[@]}"
-	finishes_one 141 "${consume[@]}"
-	[ "$("${consume[@]}" -c 2 | xargs)" = '2 3' ]
 }
 
 @test "a program whose last command is running keeps its exit status" {
 	serve
 	finishes_one 0 "${map_watch[@]}" -c 1
 	finishes_one 0 "${catalog_watch[@]}" -c 1
-	finishes_one 0 "${consume[@]}" -c 1
-}
-
-@test "consume -e continues while its commands succeed" {
-	background mosaik-produce s --min-consumers 1 -m only
-	finishes_one 0 mosaik-consume s -e
 }
 
 @test "a command that fails on the closed output is not reported or retried, and uses no attempt" {
@@ -69,14 +61,4 @@ finishes_one() { # STATUS PROGRAM...
 		[ "$(cat log err)" = start ]
 	done
 	[ "$("${consume[@]}" -c 3 | sort | xargs)" = '1 2 3' ]
-}
-
-@test "--drain applies to a signal that follows the exit of the reader" {
-	serve
-	lose_reader 'echo end >>log' "${consume[@]}" --prefetch 2 --drain 1h
-	[ "$("${consume[@]}" -c 2 | xargs)" = '2 3' ]
-	kill "$pid"
-	eventually grep -q 'stopping after' err
-	ends_with 141
-	[ "$(xargs <log)" = 'start end' ]
 }

@@ -41,12 +41,15 @@ without_reader() {
 	mosaik-group -W "$(scaled 10)" wait g --leader
 	mosaik-vec len v -w "$(scaled 10)"
 	for words in "consume s" "group log g -f" "group status g -f" "group leader g -f" "group members g -f" "vec watch v" "vec tail v -f" \
-		"catalog watch" "catalog top" "group join g" "consume s -- cat" "consume s --as g --persistent -- cat" \
+		"catalog watch" "catalog top" "group join g" \
 		"vec watch v -- cat" "catalog watch -- cat"; do
 		read -r -a arguments <<<"${words#* }"
 		without_reader timeout "$(scaled 10)" "mosaik-${words%% *}" -q "${arguments[@]}" <>silence
 		[ "$exit_status $words" = "141 $words" ]
 	done
+	# A consumer's command may have other work than to print.
+	without_reader timeout 1 mosaik-consume s -- cat
+	[ "$exit_status" = 124 ]
 }
 
 @test "SIGHUP: everybody leaves in good order, unless nohup has it ignored" {

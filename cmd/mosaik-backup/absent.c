@@ -75,7 +75,8 @@ static void warn_of_placed(const struct catalog *catalog, const struct id_table 
 			continue;
 		id_table_put(seen, &slot->key, seen);
 		id_format_short(&slot->key, id);
-		warn("%s '%s' (id %s) is not in the backup, because it has no running replica; start one of its hosts, or destroy it",
+		warn("%s '%s' (id %s) is not in the backup, because it has no running replica; "
+		     "start one of its hosts, or destroy it",
 			spec->kind, spec->name, id);
 	}
 }

@@ -49,8 +49,8 @@ int missing_create(const struct backup_settings *settings, const struct backup_r
 	size_t created = 0;
 
 	if (settings->common.rules.count > 0)
-		usage_error(
-			"--create would restore stores without ticket rules, which a placed store cannot have; serve them first");
+		usage_error("--create would restore stores without ticket rules, which a placed store "
+			    "cannot have; serve them first");
 	/* Only the wait for the pool is wanted, not that for a first store. */
 	at_once.common.wait = 0;
 	placement_await(&settings->common);
@@ -68,8 +68,8 @@ int missing_create(const struct backup_settings *settings, const struct backup_r
 		status = stores_worse(status, result);
 	}
 	if (created > 0)
-		inform("created %zu store%s; a backup does not record --replicas, --on, --quota, --retry or timings, so these have "
-		       "their defaults",
+		inform("created %zu store%s; a backup does not record --replicas, --on, --quota, --retry "
+		       "or timings, so these have their defaults",
 			created, created == 1 ? "" : "s");
 	memory_free(listed.store);
 	return status;

@@ -19,7 +19,7 @@ served() {
 }
 
 served_map() {
-	served "map conf -T str:u64 $*"
+	served 'map conf -T str:u64'
 	eventually has_voter_set 3 mosaik map status conf
 	mosaik map put conf k 1 -w "$(scaled 30)"
 }

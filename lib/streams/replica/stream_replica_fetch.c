@@ -41,15 +41,15 @@ static void free_fetch(struct stream_replica *replica, struct record_fetch *fetc
 static bool claim_page(const struct stream_replica *replica, struct record_fetch *fetch, enum memory_purpose purpose)
 {
 	struct memory_account *account = group_memory_account(replica->options.group);
+	uint64_t size = u64_max(fetch->size, MIB); /* a page has at least one whole batch */
 
 	if (fetch->claim.bytes > 0)
 		return true;
 	if (fetch->claim.wanted == 0)
 		memory_claim_init(&fetch->claim, account, purpose, NULL);
 	if (purpose == CLAIM_READS)
-		return memory_claim_request(&fetch->claim, READ_COPIES * fetch->size,
-			memory_account_pool(account) / READS_SHARE);
-	return memory_claim_request(&fetch->claim, fetch->size, group_memory_transfer_max(replica->options.group));
+		return memory_claim_request(&fetch->claim, READ_COPIES * size, memory_account_pool(account) / READS_SHARE);
+	return memory_claim_request(&fetch->claim, size, group_memory_transfer_max(replica->options.group));
 }
 
 size_t stream_fetch_bulk_size(const struct stream_replica *replica)
@@ -259,6 +259,7 @@ void stream_fetch_on_message(struct stream_replica *replica, const struct id *fr
 				&(struct record_fetch){.done = answer_peer,
 					.offset = offset,
 					.size = u64_min(message->number, FETCH_BULK),
+					.is_paced = true,
 					.is_local = true,
 					.requester = *from});
 		return;
@@ -307,7 +308,7 @@ void stream_fetch_start(struct stream_replica *replica, const struct record_fetc
 	struct record_fetch *fetch = memory_copy(request, sizeof *request);
 
 	fetch->end = fetch->offset;
-	fetch->size = u64_max(fetch->size, MIB);
+	fetch->size = u64_max(fetch->size, fetch->is_paced ? COPY_PACE_PAGE : MIB);
 	list_append(&replica->fetches, &fetch->link);
 	replica->fetch_count++;
 	replica->needs_turn = true;

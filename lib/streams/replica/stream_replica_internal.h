@@ -17,6 +17,7 @@
 #include "core/base/queue.h"
 #include "core/base/table.h"
 #include "consensus/member/group_annex.h"
+#include "streams/replica/copy_pace.h"
 #include "streams/replica/stream_peer_wire.h"
 #include "streams/replica/stream_replica.h"
 
@@ -39,7 +40,8 @@ struct record_fetch {
 	/* The request. `done` runs during a turn, and the fetch is freed afterwards. */
 	void (*done)(struct stream_replica *replica, const struct record_fetch *fetch);
 	uint64_t offset;
-	size_t size; /* the most plain bytes to return; raised to 1 MiB */
+	size_t size; /* the most plain bytes to return; raised to 1 MiB, or to COPY_PACE_PAGE if is_paced */
+	bool is_paced;
 	bool is_local; /* no other replica is asked */
 	bool is_in_tail; /* it reads the hidden tail of the journal */
 	struct id requester; /* this and the ticket are for `done` */
@@ -138,6 +140,7 @@ struct stream_replica {
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;
 	uint64_t copied; /* records */
+	struct copy_pace copy_pace;
 	struct memory_claim unsynced_copy; /* the copied pages that wait for the journal's sync, */
 	uint64_t unsynced_copy_end; /* and their end */
 	uint64_t copy_term; /* in which the journal first got copied records that the log has not reached; 0: it has none */

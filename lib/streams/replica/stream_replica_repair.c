@@ -6,6 +6,7 @@
  *      repair   patches damaged records. Only a later successful read clears the mark
  */
 #include "consensus/member/group_memory.h"
+#include "consensus/member/group_role.h"
 #include "core/base/minmax.h"
 #include "streams/replica/stream_replica_internal.h"
 
@@ -42,7 +43,8 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 	bool leaves_hole = fetch->outcome == FETCH_MISSING && disk.synced == fetch->offset && disk.written == fetch->offset;
 
 	(void)stream_replica_append(replica, buffer_bytes(&fetch->page));
-	replica->copied += stream_replica_disk(replica).written - disk.written;
+	if (!fetch->is_paced) /* otherwise the publishers would be slowed for it */
+		replica->copied += stream_replica_disk(replica).written - disk.written;
 	if (leaves_hole && stream_tail_leave_hole(replica, fetch->end))
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
 	if (stream_replica_disk(replica).written > disk.written) {
@@ -54,8 +56,9 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 	if (fetch->outcome == FETCH_UNDECIDED && fetch->asked.count > 0 && fetch->lacking.count == fetch->asked.count)
 		replica->blocked_at = fetch->offset;
 	bool has_advanced = leaves_hole || fetch->page.size > 0 || fetch->outcome == FETCH_DELETED;
+	msec pause = fetch->is_paced ? copy_pace_end_page(&replica->copy_pace, replica->now) : 0;
 
-	replica->copy.due = replica->now + (has_advanced ? 0 : COPY_RETRY);
+	replica->copy.due = replica->now + (has_advanced ? pause : COPY_RETRY);
 }
 
 static void finish_repair(struct stream_replica *replica, const struct record_fetch *fetch)
@@ -101,6 +104,35 @@ static void start(struct stream_replica *replica, struct repair_job *job, const 
 	stream_fetch_start(replica, request);
 }
 
+/* Whether this is the target of a move, and the stream has all its voters. */
+static bool is_spare_copy(const struct stream_replica *replica)
+{
+	const struct group *group = replica->options.group;
+	const struct voters *voters = &group_annex_view(group).voters->incoming;
+
+	if (group_role_generation(group) == 0 || group_role(group).is_voter)
+		return false;
+	for (size_t i = 0; i < voters->count; i++)
+		if (!group_role_is_connected(group, &voters->member[i].peer))
+			return false;
+	return true;
+}
+
+static void continue_copy(struct stream_replica *replica)
+{
+	uint64_t offset = stream_replica_gap(replica).first;
+	size_t paced = is_spare_copy(replica)
+		? copy_pace_begin_page(&replica->copy_pace, replica->now, offset, replica->retained.end)
+		: 0;
+	size_t bulk = stream_fetch_bulk_size(replica);
+
+	start(replica, &replica->copy,
+		&(struct record_fetch){.done = finish_copy,
+			.offset = offset,
+			.size = paced > 0 ? u64_min(paced, bulk) : bulk,
+			.is_paced = paced > 0});
+}
+
 static void continue_repair(struct stream_replica *replica)
 {
 	uint64_t offset = ranges_next(&replica->damaged, replica->repair.cursor).first;
@@ -132,7 +164,11 @@ static void continue_scan(struct stream_replica *replica)
 		replica->scan_finished = replica->scan_started;
 		replica->scan = (struct repair_job){.due = replica->now + pause};
 	} else {
-		start(replica, &replica->scan, &(struct record_fetch){.done = finish_scan, .offset = offset, .is_local = true});
+		bool is_paced = replica->scan_finished < replica->scan_awaited &&
+			group_role_generation(replica->options.group) != 0;
+
+		start(replica, &replica->scan,
+			&(struct record_fetch){.done = finish_scan, .offset = offset, .is_paced = is_paced, .is_local = true});
 	}
 }
 
@@ -143,6 +179,7 @@ void stream_repair_restart(struct stream_replica *replica)
 	ranges_fini(&replica->lost);
 	replica->blocked_at = replica->rewrite_from = UINT64_MAX;
 	replica->copy_term = 0;
+	replica->copy_pace = (struct copy_pace){0};
 	replica->copy = replica->repair = (struct repair_job){.due = replica->now};
 	replica->scan = (struct repair_job){.due = replica->now + SCAN_START};
 }
@@ -168,10 +205,7 @@ void stream_repair_turn(struct stream_replica *replica)
 	if (replica->unsynced_copy.bytes > 0)
 		release_if_synced(replica);
 	if (replica->now >= copy_due(replica))
-		start(replica, &replica->copy,
-			&(struct record_fetch){.done = finish_copy,
-				.offset = stream_replica_gap(replica).first,
-				.size = stream_fetch_bulk_size(replica)});
+		continue_copy(replica);
 	if (replica->now >= repair_due(replica))
 		continue_repair(replica);
 	if (replica->now >= replica->scan.due)

@@ -278,7 +278,7 @@ static void warn_of_quorums(const struct ca_inquiry *inquiry)
 		id_format_short(&groups.slot[i].key, id);
 		struct group_name name = group_name_read(listed ? listed : id);
 		warn("%.*s '%.*s' has no quorum without its revoked voters; "
-		     "see 'Recover from quorum loss' in mosaik-operations(7)",
+		     "see 'Recover from quorum loss' in mosaik-recovery(7)",
 			(int)name.kind.size, name.kind.data, (int)name.name.size, name.name.data);
 	}
 	id_table_fini(&groups);

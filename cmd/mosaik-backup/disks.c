@@ -31,7 +31,7 @@ static void report_quorum(struct inquiry *inquiry, const struct group_status *st
 {
 	if (inquiry->has_reported_quorum || status->health.level != HEALTH_DOWN || status->voters_up > status->voters / 2)
 		return;
-	report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-operations(7)", NULL},
+	report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-recovery(7)", NULL},
 		"%s '%s' has no quorum, with %u of %u voters up", backup_kind_name(inquiry->store->shape.kind),
 		inquiry->store->name, status->voters_up, status->voters);
 	inquiry->has_reported_quorum = true;

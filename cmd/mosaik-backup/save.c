@@ -68,7 +68,7 @@ static int read_history(const struct saver *saver, struct remote *remote, struct
 static int check_histories(struct saver *saver, struct remote *remote, const struct backup_store *store)
 {
 	static const char *const hints[] = {
-		"'dump --history' reads the other; see 'Resolve a split brain' in mosaik-operations(7)", NULL};
+		"'dump --history' reads the other; see 'Resolve a split brain' in mosaik-recovery(7)", NULL};
 	struct client_histories histories;
 	struct client_fact answer;
 	enum error error = ask(saver, remote, &(struct client_request){.kind = REQUEST_HISTORIES}, &answer);

@@ -61,7 +61,7 @@ static int refuse_unseen_voters(const struct tour *tour)
 			status = EXIT_UNAVAILABLE;
 		} else if (group->state == STORE_PENDING && voter && group->link.status.status.frozen) {
 			report("conflict", NULL,
-				"%s has a split brain: see 'Resolve a split brain' in mosaik-operations(7). "
+				"%s has a split brain: see 'Resolve a split brain' in mosaik-recovery(7). "
 				"Nothing was changed",
 				group->title);
 			status = status == EXIT_YES ? EXIT_PROTOCOL : status;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Types the examples of mosaik-operations(7), mosaik-security(7) and mosaik-files(5), and the sample file of mosaik.conf(5).
-# tests/packages types the sh blocks of mosaik-operations(7).
+# Types the examples of mosaik-operations(7), mosaik-recovery(7), mosaik-security(7) and mosaik-files(5), and the sample file
+# of mosaik.conf(5). tests/packages types the sh blocks of the first two.
 load helper
 load typist
 load tdx_guest
@@ -9,6 +9,7 @@ teardown() { leave; teardown_network; }
 
 man=$BATS_TEST_DIRNAME/../../man
 operations=$man/mosaik-operations.7.md
+recovery=$man/mosaik-recovery.7.md
 
 # The test's own commands and the terminal share a network and a host.
 share_host() {
@@ -54,7 +55,7 @@ try_report() { try "$@" || try "$@"; }
 	for heading in 'Save the stores' 'Restore a store' 'Dump a running store'; do try "$operations" "$heading"; done
 }
 
-@test "mosaik-operations(7): recover from quorum loss" {
+@test "mosaik-recovery(7): recover from quorum loss" {
 	local daemons=()
 	share_host
 	for data in lost1 lost2 here/data; do
@@ -68,10 +69,10 @@ try_report() { try "$@" || try "$@"; }
 	kill "${daemons[2]}"
 	for daemon in "${daemons[@]}"; do status_of "$daemon"; done
 	# This example prints an expected warning that the typist would treat as a failure.
-	examples "$operations" 'Recover the lock group' | awk -F '\t' '$1 == "typed" { print $3 }' >recover-locks
+	examples "$recovery" 'Recover the lock group' | awk -F '\t' '$1 == "typed" { print $3 }' >recover-locks
 	(cd here && sh -e ../recover-locks) 2>recover.err
 	grep "warning: 'data/locks-.*' has a new lock history; " recover.err
-	try "$operations" 'Recover from quorum loss'
+	try "$recovery" 'Recover from quorum loss'
 }
 
 # create_history DIR KEY=VALUE...: a replica bootstraps alone, takes these writes and stops. Sets $history.
@@ -89,10 +90,10 @@ has_conflict() {
 	grep '^conflict.* 2 commands.*serves clients' report && grep '^conflict.* 1 command.*does not serve' report
 }
 
-@test "mosaik-operations(7): resolve a split brain, and load the archive" {
+@test "mosaik-recovery(7): resolve a split brain, and load the archive" {
 	share_host
 	create_history first motd=hello port=80
-	sed "s/2f5f52e557/$history/" "$operations" >guide.md
+	sed "s/2f5f52e557/$history/" "$recovery" >guide.md
 	create_history here/data colour=blue
 	sed -i "s/34cdf17d38/$history/" guide.md
 	for data in first here/data; do background mosaik-map serve conf --lan --data "$data" 2>>replicas.err; done

@@ -7,7 +7,7 @@ read_manual() {
 	cd "$BATS_TEST_DIRNAME/../.." || return
 	invite=$(sh_block man/mosaik-operations.7.md 'access invite')
 	join=$(sh_block man/mosaik-operations.7.md 'join --service' | grep -v ^systemctl)
-	recover=$(sh_block man/mosaik-operations.7.md '--from-survivors')
+	recover=$(sh_block man/mosaik-recovery.7.md '--from-survivors')
 	config=$(sed -n '/^```ini/,/^```$/{/^```$/q;/^```/!p}' man/mosaik-operations.7.md)
 	cd "$BATS_TEST_TMPDIR" || return
 }

@@ -108,7 +108,7 @@ static _Noreturn void refuse_without_key(const struct participant_options *optio
 		participant_trouble(options, store_trouble_of(error));
 	fail(EXIT_CONFIG, "identity", hints,
 		"the data in '%s' belongs to a node key that is not stored with it: give that key with -i, "
-		"or see 'The node key was lost' in mosaik-operations(7)", options->data);
+		"or see 'The node key was lost' in mosaik-recovery(7)", options->data);
 }
 
 void participant_keep_identity(const struct participant_options *options, const struct id *group, struct keypair *out, int *lock)
@@ -194,7 +194,7 @@ int participant_tell_trouble(const struct participant_options *options, enum sto
 		return EXIT_CONFIG;
 	case STORE_FOREIGN:
 		report("identity", identity,
-			"the data in '%s' belongs to another node key; see 'The node key was lost' in mosaik-operations(7)", data);
+			"the data in '%s' belongs to another node key; see 'The node key was lost' in mosaik-recovery(7)", data);
 		return EXIT_CONFIG;
 	case STORE_NEWER:
 		report("newer", NULL, "the data in '%s' was written by a newer version of mosaik", data);

@@ -41,7 +41,7 @@ void participant_quarantine_open(struct participant *participant, msec now, cons
 		options->is_lock_group
 			? "Check the disk, then remove that directory"
 			: "This replica fetches the data from an intact one. No empty store is bootstrapped until "
-			  "that directory is moved away; see 'A store is damaged' in mosaik-operations(7)");
+			  "that directory is moved away; see 'A store is damaged' in mosaik-recovery(7)");
 	if (options->is_lock_group)
 		return;
 	participant->quarantine.check_at = now + CHECK_EVERY;

@@ -17,7 +17,7 @@
 #define CHECK_EVERY 1000     /* msec, while the fault has a file */
 #define UNRECORDED_FOR 60000 /* msec that a fault without a file lasts */
 #define FAULT "duplicate identity"
-#define GUIDE "see 'Resolve a duplicate identity' in mosaik-operations(7)"
+#define GUIDE "see 'Resolve a duplicate identity' in mosaik-recovery(7)"
 
 struct clone_watch {
 	char *directory; /* NULL: none */

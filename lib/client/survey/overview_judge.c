@@ -16,7 +16,9 @@
 #define LABEL_SIZE OVERVIEW_LABEL_SIZE
 
 #define ISOLATED_ADVICE "other hosts are missing from this report, so repair the path, or correct -p"
-#define GUIDE(section) "see '" section "' in mosaik-operations(7)"
+#define OPERATIONS(section) "see '" section "' in mosaik-operations(7)"
+#define RECOVERY(section) "see '" section "' in mosaik-recovery(7)"
+#define UPGRADE(section) "see '" section "' in mosaik-upgrade(7)"
 
 static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE, "check the name, and start its replicas"};
 static const struct problem_kind no_answer = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the hosts of its replicas"};
@@ -26,12 +28,12 @@ static const struct problem_kind unborn_unexpected = {"no-quorum", OVERVIEW_UNAV
 static const struct problem_kind unborn_namesake = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"give that node the same --require-ticket rules, -k, -T and --lan as the others"};
 static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
-	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
+	"bring the other voters back, or " RECOVERY("Recover from quorum loss")};
 static const struct problem_kind no_quorum_emptied = {"no-quorum", OVERVIEW_UNAVAILABLE,
-	"too many voters have returned with empty or outdated data to vote again, so " GUIDE("Recover from quorum loss")};
+	"too many voters have returned with empty or outdated data to vote again, so " RECOVERY("Recover from quorum loss")};
 static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
-	"start the other lock servers, or if their data is lost, " GUIDE("Recover the lock group")};
-static const struct problem_kind no_quorum_split = {"no-quorum", OVERVIEW_UNAVAILABLE, GUIDE("Resolve a split brain")};
+	"start the other lock servers, or if their data is lost, " RECOVERY("Recover the lock group")};
+static const struct problem_kind no_quorum_split = {"no-quorum", OVERVIEW_UNAVAILABLE, RECOVERY("Resolve a split brain")};
 static const struct problem_kind no_quorum_secret = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"run 'mosaik node rekey' on the hosts that have data of another network secret"};
 static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAILABLE,
@@ -44,10 +46,10 @@ static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAV
 static const struct problem_kind no_quorum_alone = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its only voter may be starting, so try again, or read its log"};
 static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNAVAILABLE,
-	"its other voters are running without it, so read their logs, or if it was deleted, " GUIDE("Delete a store")};
+	"its other voters are running without it, so read their logs, or if it was deleted, " OPERATIONS("Delete a store")};
 static const struct problem_kind no_quorum_tickets = {"no-quorum", OVERVIEW_UNAVAILABLE, "renew the tickets of its replicas"};
 static const struct problem_kind no_ticket = {"voter-down", OVERVIEW_DEGRADED, "give that node a valid ticket"};
-static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
+static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, RECOVERY("Resolve a split brain")};
 static const struct problem_kind unprotected = {"unprotected", OVERVIEW_DEGRADED,
 	"stop that replica, drop its data, and give it the --require-ticket rules of the others"};
 static const struct problem_kind stream_namesake = {"fault", OVERVIEW_DEGRADED,
@@ -56,9 +58,9 @@ static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wai
 static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
 	"read the log of its leader, and restart the standbys one at a time"};
 static const struct problem_kind few_replicas = {"few-replicas", OVERVIEW_DEGRADED,
-	"start or add replicas, or lower --expect and restart the others; " GUIDE("Add a host")};
+	"start or add replicas, or lower --expect and restart the others; " OPERATIONS("Add a host")};
 static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
-	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
+	"start it, or if it is dead, run 'mosaik node remove HOST'; " OPERATIONS("Replace a dead host")};
 static const struct problem_kind needed_voter = {"voter-down", OVERVIEW_DEGRADED,
 	"start it; a voter cannot be removed without a quorum"};
 static const struct problem_kind former_voter = {"voter-down", OVERVIEW_DEGRADED,
@@ -70,16 +72,16 @@ static const struct problem_kind disk_stalled = {"disk-stalled", OVERVIEW_DEGRAD
 static const struct problem_kind lagging = {"lagging", OVERVIEW_DEGRADED,
 	"wait for it to catch up, and check its disk and network"};
 static const struct problem_kind partitioned = {"partitioned", OVERVIEW_DEGRADED,
-	"open or forward a UDP port between the voters, because a path through a third voter does not count; " GUIDE(
+	"open or forward a UDP port between the voters, because a path through a third voter does not count; " OPERATIONS(
 		"How health is determined")};
 static const struct problem_kind isolated[] = {{"isolated", OVERVIEW_UNAVAILABLE, ISOLATED_ADVICE},
 	{"isolated", OVERVIEW_DEGRADED, ISOLATED_ADVICE}}; /* by whether a server is listed */
 static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRADED,
-	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " GUIDE("Upgrade")};
+	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " UPGRADE("Upgrade")};
 static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind duplicate = {"fault", OVERVIEW_DEGRADED,
-	"choose the copy that stays; " GUIDE("Resolve a duplicate identity")};
+	"choose the copy that stays; " RECOVERY("Resolve a duplicate identity")};
 static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
 	"check its stores with their 'status' subcommand"};
 static const struct problem_kind no_majority = {"no-majority", OVERVIEW_DEGRADED,
@@ -88,8 +90,8 @@ static const struct problem_kind no_remembered_majority = {"no-majority", OVERVI
 	"start those servers, or if they were retired, run 'mosaik group lock' once with --forget-keepers"};
 static const struct problem_kind no_writing_majority = {"no-majority", OVERVIEW_DEGRADED,
 	"repair the disk of that lock server, or start or resume the others"};
-static const struct problem_kind no_lock_server = {"no-lock-server", OVERVIEW_HEALTHY, GUIDE("Lock servers")};
-static const struct problem_kind locks_paused = {"locks-paused", OVERVIEW_HEALTHY, GUIDE("Recover the lock group")};
+static const struct problem_kind no_lock_server = {"no-lock-server", OVERVIEW_HEALTHY, OPERATIONS("Lock servers")};
+static const struct problem_kind locks_paused = {"locks-paused", OVERVIEW_HEALTHY, RECOVERY("Recover the lock group")};
 static const struct problem_kind lock_grace = {"lock-grace", OVERVIEW_HEALTHY, "'mosaik group locks --expired' lists them"};
 static const struct problem_kind lock_blocked = {"lock-blocked", OVERVIEW_HEALTHY,
 	"see 'mosaik group locks --expired'; when a holder's command has ended, run 'mosaik group declare-dead LOCK'"};
@@ -100,7 +102,7 @@ static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
 	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
 static const struct problem_kind older_host = {"older-host", OVERVIEW_HEALTHY, "upgrade it, or save backups on another host"};
 static const struct problem_kind upgrade_pending = {"upgrade-pending", OVERVIEW_HEALTHY,
-	"when you no longer need a downgrade, run 'mosaik node end-upgrade'; " GUIDE("Upgrade")};
+	"when you no longer need a downgrade, run 'mosaik node end-upgrade'; " UPGRADE("Upgrade")};
 static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
 	"replace the file before that ticket expires or the node restarts"};
 static const struct problem_kind policy_problems[] = {

@@ -7,7 +7,7 @@ const struct help_note collection_help_notes[] = {
 	{"vec", "tail", "--count", "print the last N values (default 10)"},
 	{"vec", "tail", "--follow", "keep printing values as they are appended"},
 	{"pqueue", "work", "--count", "exit after N attempts"},
-	{"pqueue", "take work", "--retry", "retry a job up to N times, then mark it as failed"},
+	{"pqueue", "take work", "--retry", "allow N+1 attempts per job; prefer --attempts"},
 	{NULL, "watch", "--from VERSION", "start at this version, or after a cursor"},
 	{.subcommands = NULL},
 };

@@ -150,6 +150,7 @@ static const struct group_row subcommands[] = {
 };
 
 static const struct help_note notes[] = {
+	{NULL, "lock", "--expect", "with N of 2 or more, require a lock server"},
 	{NULL, "lock", "--wait DUR", "with --try: wait up to DUR for the lock servers"},
 	{NULL, "lock", "--timeout DUR", "wait up to DUR for the lock (default: no limit)"},
 	{NULL, "recover", "--grace", "with --locks: the longest --grace of any holder"},

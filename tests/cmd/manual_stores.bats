@@ -48,9 +48,8 @@ setup() {
 @test "mosaik-map(1), -set, -vec, -cell, -once and -pqueue" {
 	local kind
 	share_terminal
-	# Start all stores first, so that they bootstrap at the same time.
-	for kind in map set vec cell once pqueue; do try_blocks "mosaik-$kind.1" 'item == ".Sh DESCRIPTION"'; done
-	for kind in map set vec cell once pqueue; do try_blocks "mosaik-$kind.1" 'item != ".Sh DESCRIPTION"'; done
+	ready mosaik-bootstrap --pool -q >/dev/null
+	for kind in map set vec cell once pqueue; do try_blocks "mosaik-$kind.1" 1; done
 }
 
 @test "mosaik-stream(1)" {

@@ -96,7 +96,7 @@ in_days() { date -u -d "$1 days" +%FT%TZ; }
 
 @test "mosaik-tdx(1)" {
 	start_guest here
-	try "$BATS_TEST_DIRNAME/../../man/mosaik-tdx.1" EXAMPLES
+	try "$BATS_TEST_DIRNAME/../../man/mosaik-tdx.1" DESCRIPTION
 }
 
 @test "no other program links libtasn1 directly" {

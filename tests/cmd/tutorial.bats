@@ -37,7 +37,7 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 }
 
 @test "mosaik-key(1)" {
-	try "$man/mosaik-key.1" EXAMPLES
+	try "$man/mosaik-key.1" DESCRIPTION
 	[ "$(grep -ac "$(mosaik-key pub here/.config/mosaik/node.key)" here.screen)" = 2 ]
 }
 

@@ -33,7 +33,7 @@ static const struct option_row rows[] = {
 	{0, "arg", OPTION_FLAG, FIELD(style.argument, bool), NULL, NULL, "pass the record as the last argument of COMMAND"},
 	{0, "last", OPTION_POSITIVE, FIELD(last, uint64_t), "N", NULL, "peek at the last N records, and exit"},
 	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging, so nothing is deleted"},
-	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", "confirm that the producer may delete what is read"},
+	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", "do not warn that read records may be deleted"},
 	{0, "no-sync", OPTION_FLAG, FIELD(no_sync, bool), NULL, NULL, "with --as: acknowledge before a file is synced"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", "send the output of COMMAND to the producer"},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end[-N], an offset, -10m or a time"},

@@ -12,7 +12,8 @@ const struct stream_settings settings_defaults = {.common = COMMON_DEFAULTS(TIME
 
 static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
-	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL, "retain a size, a time, one of each, or all"},
+	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL,
+		"size, age, both or all; deletes even unread records"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new stream with N replicas"},
 	{0, "replicas", OPTION_POSITIVE, FIELD(placement.replicas, uint64_t), "N", NULL, "place 1, 3 or 5 replicas"},
 	{0, "on", OPTION_TEXT, FIELD(placement.tag, const char *), "TAG", NULL, "use only hosts with this tag"},
@@ -60,7 +61,10 @@ static const struct stream_row subcommands[] = {
 	{{"marks", "STREAM", "list the named publishers", .options = "local columns id"}, verbs_marks, 1, 1},
 	{{"reset-mark", "STREAM NAME [N]", "delete a publisher's mark, or set it to N", .options = "id"}, verbs_reset_mark, 2,
 		3},
-	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id"}, verbs_keep, 2, 3},
+	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id",
+		 .page = "Replace the retention with a size (100G), an age (7d), one of each, or all.\n"
+			 "Records beyond it are deleted, even if they are unread."},
+		verbs_keep, 2, 3},
 	{{"trim", "STREAM WHERE", "delete the records before WHERE", .options = "id",
 		 .page = "Delete the records before WHERE, which is an offset, an age (-- -7d) or a\n"
 			 "time (2026-01-31T12:00:00+01:00, @SECONDS). end-N keeps the last N records."},

@@ -32,7 +32,7 @@ complete -c mosaik-consume -s e -l end -d 'exit when all known producers have en
 complete -c mosaik-consume -l idle -x -d 'exit after this long without a record'
 complete -c mosaik-consume -l for -x -d 'exit after this long'
 complete -c mosaik-consume -l last -x -d 'peek at the last N records, and exit'
-complete -c mosaik-consume -l ack -d 'confirm that a spool deletes the records'
+complete -c mosaik-consume -l ack -d 'do not warn that read records may be deleted'
 complete -c mosaik-consume -l peek -d 'read without acknowledging'
 complete -c mosaik-consume -l min-producers -x -d 'with -e, wait for at least N producers to end'
 complete -c mosaik-consume -l producer -x -d 'read only from this producer'

@@ -33,7 +33,7 @@ complete -c mosaik-produce -l consumer-tag -x -a '(__mosaik_names tags)' -d 'cou
 complete -c mosaik-produce -l max-rtt -x -d 'refuse consumers with a longer round-trip time'
 complete -c mosaik-produce -l on-slow -x -a 'block disconnect drop' -d 'choose the policy for slow consumers'
 complete -c mosaik-produce -l buffer -x -d 'queue up to N records for a slow consumer'
-complete -c mosaik-produce -l keep -x -a 'all none' -d 'retain records for consumers that connect later'
+complete -c mosaik-produce -l keep -x -a 'all none' -d 'retain this much; delete the rest, even if unread'
 complete -c mosaik-produce -l data -r -F -d 'store records on disk, and resume after a restart'
 complete -c mosaik-produce -l exclude -r -F -d 'ignore the logs that match this pattern'
 complete -c mosaik-produce -l from-end -d 'skip existing lines at the first start'

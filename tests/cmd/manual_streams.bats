@@ -51,6 +51,7 @@ catalog_examples() {
 	printf '#!/bin/sh\nexec tail -f /dev/null\n' >here/server
 	chmod +x here/server
 	catalog_examples >catalog.1
+	try catalog.1 DESCRIPTION
 	try catalog.1
 }
 
@@ -71,9 +72,11 @@ catalog_examples() {
 	on_host background mosaik-consume -q -e --as workers jobs
 	on_host mosaik-produce -q --data here/q --min-consumers 1 jobs </dev/null
 	status_of "$pid"
+	try "$man/mosaik-produce.1" DESCRIPTION
 	try "$man/mosaik-produce.1" EXAMPLES
 }
 
 @test "mosaik-consume(1)" {
+	try "$man/mosaik-consume.1" DESCRIPTION
 	try "$man/mosaik-consume.1" EXAMPLES
 }

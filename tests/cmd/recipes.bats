@@ -1,11 +1,11 @@
 #!/usr/bin/env bats
-# The recipes of mosaik-produce(1), with stops and restarts. The commands are taken from the page.
+# The recipes of mosaik-produce(1) and mosaik-logfiles(7), with stops and restarts. The commands are taken from the pages.
 load helper
 
-# recipe WORDS: prints the one command of the RECIPES section that contains WORDS.
+# recipe WORDS: prints the one command of the recipes that contains WORDS.
 recipe() {
-	local line
-	line=$(sed -n '/^\.Sh RECIPES/,/^\.Sh STATISTICS/p' "$BATS_TEST_DIRNAME/../../man/mosaik-produce.1" |
+	local line man=$BATS_TEST_DIRNAME/../../man
+	line=$(sed -n '/^\.Sh RECIPES/,/^\.Sh STATISTICS/p; /^## Collect logs/,/^## /p' "$man/mosaik-produce.1" "$man/mosaik-logfiles.7.md" |
 		sed -e '/\\e$/{N;s/\\e\n *//}' | sed -n 's/ &$//; s/^[a-z]*\$ //p' | grep -F -- "$1")
 	[ -n "$line" ] && [ "$(wc -l <<<"$line")" = 1 ] && echo "$line"
 }

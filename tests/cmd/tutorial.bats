@@ -33,7 +33,7 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 }
 
 @test "mosaik(1)" {
-	try "$man/mosaik.1" EXAMPLES
+	try "$man/mosaik.1" DESCRIPTION
 }
 
 @test "mosaik-key(1)" {

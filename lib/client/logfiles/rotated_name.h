@@ -1,5 +1,5 @@
 /* rotated_name.h - the names that log rotation gives to files. All arguments are paths.
- * mosaik-produce(1) prints the lists of words, so they must not change. */
+ * mosaik-logfiles(7) prints the lists of words, so they must not change. */
 #ifndef FOLLOW_ROTATED_NAME_H
 #define FOLLOW_ROTATED_NAME_H
 

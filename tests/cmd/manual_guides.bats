@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Types the examples of mosaik-operations(7), mosaik-recovery(7), mosaik-security(7) and mosaik-files(5), and the sample file
-# of mosaik.conf(5). tests/packages types the sh blocks of the first two.
+# Types the examples of mosaik-operations(7), mosaik-recovery(7), mosaik-status(1), mosaik-security(7) and mosaik-files(5), the
+# tunnel of mosaik-network(7), and the sample file of mosaik.conf(5). tests/packages types the sh blocks of the first two.
 load helper
 load typist
 load tdx_guest
@@ -37,7 +37,7 @@ is_healthy() { [ "$(mosaik-catalog groups -o health,voters | grep -cx 'good.3')"
 # Health reports wait only one second for a member, so a loaded machine gets a second attempt.
 try_report() { try "$@" || try "$@"; }
 
-@test "mosaik-operations(7): deploy, monitor, lock, back up" {
+@test "mosaik-operations(7): deploy, monitor, lock, create, delete, back up" {
 	local subnet=127.$((1 + RANDOM % 254)).$((RANDOM % 255))
 	unset MOSAIK_NETWORK
 	mosaik-key network >net
@@ -51,7 +51,15 @@ try_report() { try "$@" || try "$@"; }
 		try_report "$operations" "$heading"
 	done
 	try_report "$man/mosaik-reference.7.md" Metrics
-	try_report "$man/mosaik-status.1" EXAMPLES
+	mosaik-pqueue create jobs -W "$(scaled 60)"
+	eventually is_healthy 4
+	for job in a b; do mosaik-pqueue push jobs 1 "$job" work -w "$(scaled 30)"; done
+	try_report "$man/mosaik-status.1" DESCRIPTION
+	mosaik-pqueue clear jobs -w "$(scaled 30)"
+	try "$operations" 'Delete a store'
+	eventually is_healthy 3
+	try "$operations" 'Create a store'
+	eventually is_healthy 5
 	for heading in 'Save the stores' 'Restore a store' 'Dump a running store'; do try "$operations" "$heading"; done
 }
 
@@ -72,7 +80,7 @@ try_report() { try "$@" || try "$@"; }
 	examples "$recovery" 'Recover the lock group' | awk -F '\t' '$1 == "typed" { print $3 }' >recover-locks
 	(cd here && sh -e ../recover-locks) 2>recover.err
 	grep "warning: 'data/locks-.*' has a new lock history; " recover.err
-	try "$recovery" 'Recover from quorum loss'
+	try "$recovery" 'Recover a single store'
 }
 
 # create_history DIR KEY=VALUE...: a replica bootstraps alone, takes these writes and stops. Sets $history.
@@ -111,14 +119,15 @@ has_conflict() {
 	done <used
 }
 
-@test "mosaik-operations(7): a command carries the packets" {
+@test "mosaik-network(7): a command carries the packets" {
 	share_host
 	# This ssh runs its command in the directory of the remote host, which shares no runtime directory with the client.
 	printf '#!/bin/sh\nshift\ncd "%s" && MOSAIK_RUNTIME_DIR="%s" exec "$@"\n' "$PWD" "$MOSAIK_RUNTIME_DIR" >ssh
 	chmod +x ssh
 	ready mosaik-map serve conf -q --lan
 	mosaik-map put conf motd hello -w "$(scaled 30)"
-	PATH=$PWD:$PATH MOSAIK_RUNTIME_DIR=$PWD/client run -0 sh -c "mosaik-map get conf motd -q -w $(scaled 30) $(block text)"
+	tunnel=$(block text "$man/mosaik-network.7.md")
+	PATH=$PWD:$PATH MOSAIK_RUNTIME_DIR=$PWD/client run -0 sh -c "mosaik-map get conf motd -q -w $(scaled 30) $tunnel"
 	[ "$output" = hello ]
 }
 

@@ -572,6 +572,45 @@ program() { # LISTING
 	[[ $output == *"README.md:1: there is no page mosaik-a(7)"* && $output == *"there is no file man/mosaik-a.7.md"* ]]
 }
 
+@test "references: a guide names its own sections, and the sources name those of the manual" {
+	printf '# mosaik-a - a\n\n## Back up\n\nTo save, see "Back up".\n' >man/mosaik-a.7.md
+	mkdir cmd/package
+	echo '# See "Back up" in mosaik-a(7).' >cmd/package/a.conf
+	cat >cmd/mosaik-x/a.c <<-'END'
+		#define GUIDE(section) "see '" section "' in mosaik-a(7)"
+		const char *a = "or " GUIDE(
+			"Back up"), *b = "see 'Back up' in "
+			"mosaik-a(7)";
+		const char *c = "see 'save' in mosaik-a(7)";
+	END
+	passes references
+	sed -i 's/^## Back up/## Restore/; s/To save/To load/' man/mosaik-a.7.md
+	sees references "cmd/mosaik-x/a.c:5: man/mosaik-a.7.md does not mention 'save'"
+	for place in man/mosaik-a.7.md:5 cmd/package/a.conf:1 cmd/mosaik-x/a.c:2 cmd/mosaik-x/a.c:3; do
+		[[ $output == *"$place: man/mosaik-a.7.md has no section \"back up\""* ]]
+	done
+	rm man/mosaik-a.7.md
+	sees references 'cmd/package/a.conf:1: there is no page mosaik-a(7)'
+}
+
+@test "pages: an example comes first, and only the upgrade guide names earlier versions" {
+	echo '#define MOSAIK_VERSION "0.7.0"' >lib/node/version.h
+	page() { # WORDS: before the example, with the heading
+		printf '.Dd May 1, 2026\n.Dt A 1\n.Os\n.Sh NAME\n%s\n.Bd -literal\n$ mosaik a\n.Ed\n' "$(seq 2 "$1")" >man/mosaik-a.1
+	}
+	page 100
+	printf 'Version 0.7 takes 0.3 to 0.5 ms and 0.6 MiB at 192.0.2.1.\n| 0.4 | 0.2 |\n' >README.md
+	echo 'Version 0.6 differs.' >man/mosaik-upgrade.7.md
+	passes pages
+	page 101
+	sees pages 'man/mosaik-a.1:105: the first example follows 101 words'
+	sed -i 's/^\$ mosaik a/a drawing/' man/mosaik-a.1
+	sees pages 'man/mosaik-a.1:1: the page has no example'
+	echo 'It differs in 0.5.1 or 0.6.' >>README.md
+	sees pages 'README.md:3: version 0.5.1 belongs in mosaik-upgrade(7)'
+	[[ $output == *'README.md:3: version 0.6 belongs'* ]]
+}
+
 @test "examples: a test claims every block of commands" {
 	printf '## Start\n```console\n$ mosaik-a\n```\n```sh\nmake all\n```\n```text\na drawing\n```\n' >man/mosaik-a.7.md
 	printf '.Sh EXAMPLES\n.Bd -literal\n$ mosaik-b\n.Ed\n' >man/mosaik-b.1

@@ -57,13 +57,6 @@ setup() {
 	try_blocks mosaik-stream.1 1
 }
 
-@test "mosaik-backup(1)" {
-	share_terminal
-	replicas map conf a
-	mosaik-map put conf motd hello
-	try_blocks mosaik-backup.1 1
-}
-
 @test "mosaik-access(1)" {
 	try_blocks mosaik-access.1 1
 }

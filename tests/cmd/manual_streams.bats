@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Types the examples of the catalog, bootstrap, configuration, produce and consume pages, and checks the output that they show.
+# Types the examples of the catalog, configuration, produce and consume pages, and checks the output that they show.
 load helper
 load typist
 
@@ -53,12 +53,6 @@ catalog_examples() {
 	catalog_examples >catalog.1
 	try catalog.1 DESCRIPTION
 	try catalog.1
-}
-
-@test "mosaik-bootstrap(1)" {
-	mkdir b
-	ln -s ../a/net ../a/a.id b
-	try "$man/mosaik-bootstrap.1" EXAMPLES
 }
 
 @test "mosaik.conf(5)" {

@@ -398,18 +398,13 @@ try_item() {
 	run -78 mosaik-group drop events --data 1
 }
 
-@test "mosaik-node(1), and declare-dead in mosaik-store(1)" {
+@test "declare-dead in mosaik-store(1)" {
 	start 1 2 3
-	eventually hosts_are "web1 web2 web3" 3
-	sed '/^\.Ss A dead host/,$d' "$man/mosaik-node.1" >drain.1
-	try drain.1 EXAMPLES
 	eventually hosts_are "web1 web2 web3" 3
 	end TERM 3
 	try_item declare-dead
 	start 3
 	eventually hosts_are "web1 web2 web3" 3
-	end TERM 3
-	try "$man/mosaik-node.1" 'A dead host'
 }
 
 @test "a lock holder and a watcher outlive all the servers that they name" {

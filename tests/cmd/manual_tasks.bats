@@ -1,0 +1,106 @@
+#!/usr/bin/env bats
+# Types the examples of mosaik-guide(7) and mosaik-recipes(7), and checks that the recipes survive the failures that they claim
+# to handle.
+load helper
+load collections
+load typist
+
+teardown() { leave; teardown_network; }
+
+man=$BATS_TEST_DIRNAME/../../man
+guide=$man/mosaik-guide.7.md
+recipes=$man/mosaik-recipes.7.md
+
+# join_terminal FILE: the test's own commands use the directory of the terminal `$`, and its network secret in FILE.
+join_terminal() {
+	eventually is_ready '$'
+	unset MOSAIK_NETWORK
+	MOSAIK_WAIT=$(scaled 20)
+	export MOSAIK_WAIT MOSAIK_RUNTIME_DIR=$PWD/here/run MOSAIK_NETWORK_FILE=$PWD/here/$1
+	cd here || return
+}
+
+check_worker_continues_after_a_failing_job() {
+	mosaik-pqueue clear jobs
+	printf 'no argument holds \0' | mosaik-pqueue push jobs 1 broken -
+	mosaik-pqueue push jobs 9 next v18
+	run -0 bash -c "$(sed -n 's/^\$ \(.* echo building\)$/\1/p' "$guide")"
+	[[ $output == *'building v18'* ]]
+	[ "$(mosaik-pqueue get jobs broken -o key)" = broken ]
+}
+
+@test "mosaik-guide(7)" {
+	local address
+	address=$(free_address)
+	mkdir here b
+	ln -s ../here/net b
+	sed "s/^\$ mosaik bootstrap --pool/& -b $address/; s/192\.0\.2\.10:6677/$address/" "$guide" >guide.md
+	try guide.md
+	join_terminal net
+	check_worker_continues_after_a_failing_job
+}
+
+check_watcher_is_atomic_and_ignores_deletions() {
+	mosaik-map put conf motd second
+	eventually holds motd second
+	ln motd opened
+	mosaik-map put conf motd third
+	eventually holds motd third
+	holds opened second
+
+	# Record what the script leaves behind after each change, while the watcher keeps running.
+	mv install-motd original
+	printf '#!/bin/sh\n./original\necho "$MOSAIK_OP $(cat motd)" >>seen\n' >install-motd
+	chmod +x install-motd
+	mosaik-map del conf motd
+	mosaik-map put conf motd fourth
+	mosaik-map clear conf
+	eventually holds seen $'remove third\nput fourth\nclear fourth'
+}
+
+check_daily_job_runs_once_and_causes_no_mail() {
+	local entry host runs=()
+	entry=$(sed -n 's/^0 3 \* \* \* //p' "$recipes")
+	[[ -n $entry && $entry != *%* ]]
+	# A fixed date keeps midnight out of the test.
+	printf '#!/bin/sh\necho 2001-01-01\n' >./date
+	printf '#!/bin/sh\necho sent >>reports\n' >send-report
+	chmod +x date send-report
+	for host in 0 1 2; do
+		PATH=$PWD:$PATH background sh -c "$entry" >"mail.$host" 2>&1
+		runs+=("$pid")
+	done
+	for host in 0 1 2; do
+		status_of "${runs[host]}"
+		[ "$exit_status" = 0 ]
+		[ ! -s "mail.$host" ]
+	done
+	holds reports sent
+
+	# Any other failure is reported, and the job does not run.
+	MOSAIK_NETWORK_FILE=missing PATH=$PWD:$PATH run -78 sh -c "$entry"
+	[[ $output == *'error['* ]]
+	holds reports sent
+}
+
+check_failed_export_and_import_destroy_nothing() {
+	mosaik-map put conf kept 1
+	echo last >conf.json
+	MOSAIK_NETWORK_FILE=missing run -78 bash -c "$(sed -n 's/^\$ \(mosaik map dump .*\)/\1/p' "$recipes")"
+	holds conf.json last
+	rm conf.json
+	run -1 bash -c "$(sed -n 's/^\$ \(.*mosaik map clear .*\)/\1/p' "$recipes")"
+	mosaik-map has conf kept
+}
+
+@test "mosaik-recipes(7), also under failures" {
+	sed '/^## Clean up/,$d' "$recipes" >recipes.md
+	try recipes.md
+	join_terminal office.net
+	check_watcher_is_atomic_and_ignores_deletions
+	check_daily_job_runs_once_and_causes_no_mail
+	check_failed_export_and_import_destroy_nothing
+
+	try "$recipes" 'Clean up'
+	eventually is_ready '$'
+}

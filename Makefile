@@ -151,9 +151,11 @@ INSTALLED := $(if $(SO),$(SO)=$(LIBDIR)/mosaik/$(SONAME)) $(foreach p,$(PROGRAMS
 	$(foreach f,$(wildcard completions/zsh/*),$f=$(PREFIX)/$(ZSH_FUNCTIONS)/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/fish/*.fish),$f=$(PREFIX)/share/fish/vendor_completions.d/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/fish/functions/*),$f=$(PREFIX)/share/fish/vendor_functions.d/$(notdir $f))
+# A second name of mosaik-guide(7).
+GUIDE_LINK := $(MANDIR)/man7/mosaik-collections.7
 target = $(DESTDIR)$(lastword $(subst =, ,$1))
 uninstall:
-	rm -f $(foreach f,$(INSTALLED) $(ALIASES:%=$(BINDIR)/%),$(call target,$f))
+	rm -f $(foreach f,$(INSTALLED) $(ALIASES:%=$(BINDIR)/%) $(GUIDE_LINK),$(call target,$f))
 
 # ---- everything below needs the tools ----
 ifneq ($(INNER),)
@@ -382,6 +384,7 @@ install: all
 	$Q$(foreach f,$(INSTALLED),install -D -m $(if $(filter $B/bin/% %.so,$f),755 -s --strip-program=$(STRIP),644) \
 		$(firstword $(subst =, ,$f)) $(call target,$f) &&) :
 	$Q$(foreach p,$(ALIASES),ln -f $(DESTDIR)$(BINDIR)/mosaik-map $(DESTDIR)$(BINDIR)/$p &&) :
+	$Qln -sf mosaik-guide.7 $(DESTDIR)$(GUIDE_LINK)
 
 -include $(shell find $B -name '*.d' 2>/dev/null)
 endif

@@ -71,6 +71,7 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 		[ "usr/bin/mosaik-$kind" -ef usr/bin/mosaik-map ]
 		[[ $(usr/bin/mosaik "$kind" -h) == "usage: mosaik-$kind "* ]]
 	done
+	[ usr/share/man/man7/mosaik-collections.7 -ef usr/share/man/man7/mosaik-guide.7 ]
 	find usr -type f -executable -exec readelf -SW {} + >sections
 	run -1 grep -E '\.(symtab|debug_info)' sections
 	staged uninstall

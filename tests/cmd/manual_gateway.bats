@@ -52,7 +52,7 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 	printf '\xff' | mosaik-map put conf b -
 	eventually grep -qxF "{'b': b'\\xff'}" config.out
 
-	sed -n '/^# backup\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-collections.7.md" >backup.py
+	sed -n '/^# backup\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-recipes.7.md" >backup.py
 	eventually python3 backup.py
 
 	background python3 leader.py >one 2>one.err

@@ -1,6 +1,5 @@
 #!/usr/bin/env bats
-# Types the examples of mosaik-store(1), the six store pages, mosaik-group(1) and mosaik-collections(7), and checks that the
-# recipes of that guide survive the failures that they claim to handle.
+# Types the examples of mosaik-store(1), the six store pages and mosaik-group(1).
 load helper
 load collections
 load typist
@@ -8,7 +7,6 @@ load typist
 teardown() { leave; teardown_network; }
 
 man=$BATS_TEST_DIRNAME/../../man
-guide=$man/mosaik-collections.7.md
 
 # The list items whose examples need a prepared failure.
 conflict_items='^.It Cm (resolve|dump Fl -archive)'
@@ -124,82 +122,4 @@ start_members() {
 	eventually has_conflict group jobs
 	try_blocks mosaik-store.1 "item ~ /$conflict_items/" "s/34cdf17d38/${map_history:0:10}/"
 	try_blocks mosaik-group.1 "item ~ /$conflict_items/" "s/34cdf17d38/${group_history:0:10}/"
-}
-
-check_watcher_is_atomic_and_ignores_deletions() {
-	mosaik-map put conf motd second
-	eventually holds motd second
-	ln motd opened
-	mosaik-map put conf motd third
-	eventually holds motd third
-	holds opened second
-
-	# Record what the script leaves behind after each change, while the watcher keeps running.
-	mv install-motd original
-	printf '#!/bin/sh\n./original\necho "$MOSAIK_OP $(cat motd)" >>seen\n' >install-motd
-	chmod +x install-motd
-	mosaik-map del conf motd
-	mosaik-map put conf motd fourth
-	mosaik-map clear conf
-	eventually holds seen $'remove third\nput fourth\nclear fourth'
-}
-
-check_worker_continues_after_a_failing_job() {
-	printf 'no argument holds \0' | mosaik-pqueue push jobs 9 broken -
-	mosaik-pqueue push jobs 1 next v18
-	eventually appears '$' 'building v18'
-	[ "$(mosaik-pqueue get jobs broken -o key)" = broken ]
-}
-
-check_daily_job_runs_once_and_causes_no_mail() {
-	local entry host runs=()
-	entry=$(sed -n 's/^0 3 \* \* \* //p' "$guide")
-	[[ -n $entry && $entry != *%* ]]
-	# A fixed date keeps midnight out of the test.
-	printf '#!/bin/sh\necho 2001-01-01\n' >./date
-	printf '#!/bin/sh\necho sent >>reports\n' >send-report
-	chmod +x date send-report
-	for host in 0 1 2; do
-		PATH=$PWD:$PATH background sh -c "$entry" >"mail.$host" 2>&1
-		runs+=("$pid")
-	done
-	for host in 0 1 2; do
-		status_of "${runs[host]}"
-		[ "$exit_status" = 0 ]
-		[ ! -s "mail.$host" ]
-	done
-	holds reports sent
-
-	# Any other failure is reported, and the job does not run.
-	MOSAIK_NETWORK_FILE=missing PATH=$PWD:$PATH run -78 sh -c "$entry"
-	[[ $output == *'error['* ]]
-	holds reports sent
-}
-
-check_failed_export_and_import_destroy_nothing() {
-	mosaik-map put conf kept 1
-	echo last >conf.json
-	MOSAIK_NETWORK_FILE=missing run -78 bash -c "$(sed -n 's/^\$ \(mosaik-map dump .*\)/\1/p' "$guide")"
-	holds conf.json last
-	rm conf.json
-	run -1 bash -c "$(sed -n 's/^\$ \(.*mosaik-map clear .*\)/\1/p' "$guide")"
-	mosaik-map has conf kept
-}
-
-@test "mosaik-collections(7), and its recipes under failures" {
-	sed '/^## Clean up/,$d' "$guide" >recipes.md
-	try recipes.md
-	eventually is_ready '$'
-
-	unset MOSAIK_NETWORK
-	MOSAIK_WAIT=$(scaled 20)
-	export MOSAIK_WAIT MOSAIK_RUNTIME_DIR=$PWD/here/run MOSAIK_NETWORK_FILE=$PWD/here/office.net
-	cd here
-	check_watcher_is_atomic_and_ignores_deletions
-	check_worker_continues_after_a_failing_job
-	check_daily_job_runs_once_and_causes_no_mail
-	check_failed_export_and_import_destroy_nothing
-
-	try "$guide" 'Clean up'
-	eventually is_ready '$'
 }

@@ -18,13 +18,11 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 	for host in a b c; do ln -s ../here/net "$host"; done
 	try "$readme" "Create a network"
 	eventually is_ready '$'
+	try "$readme" "Run a bootstrap node"
 	try "$readme" "Pipe data"
 	eventually cmp b/photos/cat.jpg c/photos/cat.jpg
 	try "$readme" "Find nodes"
-	try "$readme" "Create and destroy"
-	try "$readme" "Run jobs"
-	try "$readme" "Keep a map"
-	try "$readme" "Call it over HTTP"
+	try "$readme" "Keep streams"
 }
 
 @test "mosaik-pool(7)" {

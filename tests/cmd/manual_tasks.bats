@@ -20,6 +20,20 @@ join_terminal() {
 	cd here || return
 }
 
+lock_has_name() {
+	MOSAIK_NETWORK='' MOSAIK_NETWORK_FILE=here/net MOSAIK_RUNTIME_DIR=$PWD/here/run mosaik-group locks -o name | grep -x api
+}
+
+# A report waits only a second or two for each node, so a loaded machine gets a second attempt.
+try_task() {
+	local page=guide.md
+	case $1 in
+	'See who holds'*) eventually lock_has_name && try "$page" "$1" ;;
+	'Consumer lag'* | 'List streams'* | 'Is the cluster'* | 'Nodes do not'* | 'Find logs'*) try "$page" "$1" || try "$page" "$1" ;;
+	*) try "$page" "$1" ;;
+	esac
+}
+
 check_worker_continues_after_a_failing_job() {
 	mosaik-pqueue clear jobs
 	printf 'no argument holds \0' | mosaik-pqueue push jobs 1 broken -
@@ -30,12 +44,13 @@ check_worker_continues_after_a_failing_job() {
 }
 
 @test "mosaik-guide(7)" {
-	local address
+	local address task tasks
 	address=$(free_address)
 	mkdir here b
 	ln -s ../here/net b
 	sed "s/^\$ mosaik bootstrap --pool/& -b $address/; s/192\.0\.2\.10:6677/$address/" "$guide" >guide.md
-	try guide.md
+	mapfile -t tasks < <(awk '/^##/ { sub(/^#+ /, ""); task = $0 } /^```console/ { print task }' guide.md | uniq)
+	for task in "${tasks[@]}"; do try_task "$task"; done
 	join_terminal net
 	check_worker_continues_after_a_failing_job
 }

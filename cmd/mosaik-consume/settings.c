@@ -140,9 +140,11 @@ static void check(const void *of)
 
 static void read_limit(struct consume_settings *settings)
 {
-	struct origin to = stream_offset_parse("--to", settings->to_text, POSITION_END, settings->wall).origin;
+	struct given_position given = stream_offset_parse("--to", settings->to_text, POSITION_END, settings->wall);
+	struct origin to = given.origin;
 
 	settings->to = (struct stream_limit){to.kind == ORIGIN_NEW ? LIMIT_END : to.kind == ORIGIN_AGE ? LIMIT_AGE : LIMIT_OFFSET, to.value};
+	settings->to_date = given.date;
 	settings->end = true;
 	if (to.kind == ORIGIN_AGE && settings->from.kind == ORIGIN_AGE && settings->from.value < to.value)
 		warn("--from is later than --to, so no record is selected");
@@ -161,6 +163,14 @@ static const char *read_run(struct consume_settings *settings)
 	if (settings->as || settings->reply)
 		usage_error("--from RUN:OFFSET is for plain consumers: it cannot be used with --as or --reply");
 	return colon + 1;
+}
+
+static void read_start(struct consume_settings *settings)
+{
+	struct given_position given = stream_offset_parse("--from", read_run(settings), POSITION_START, settings->wall);
+
+	settings->from = given.origin;
+	settings->from_date = given.date;
 }
 
 static void read_cursor(struct consume_settings *settings)
@@ -196,16 +206,20 @@ void settings_read(struct consume_settings *settings)
 	if (settings->from_text && settings->from_text[0] != '@' && strchr(settings->from_text, '@'))
 		read_cursor(settings);
 	else if (settings->from_text)
-		settings->from = stream_offset_parse("--from", read_run(settings), POSITION_START, settings->wall).origin;
+		read_start(settings);
 	if (settings->to_text)
 		read_limit(settings);
 }
 
 void settings_update_ages(const struct consume_settings *settings, msec wall, struct consumer_options *options)
 {
-	options->from = stream_offset_at((struct given_position){settings->from, settings->wall}, wall);
+	const struct given_position to = {{ORIGIN_AGE, settings->to.offset}, settings->wall, 0};
+
+	options->from_date = settings->from_date;
+	options->to_date = settings->to_date;
+	options->from = stream_offset_at((struct given_position){settings->from, settings->wall, 0}, wall);
 	if (settings->to.kind == LIMIT_AGE)
-		options->to.offset = stream_offset_at((struct given_position){{ORIGIN_AGE, settings->to.offset}, settings->wall}, wall).value;
+		options->to.offset = stream_offset_at(to, wall).value;
 }
 
 enum access_verb settings_permission(const struct consume_settings *settings)

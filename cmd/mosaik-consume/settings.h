@@ -26,6 +26,7 @@ struct consume_settings {
 	struct resume_cursor cursor;   /* of --from CURSOR; offset 0: none */
 	struct origin from;            /* from it */
 	msec wall;                     /* from which the ages in `from` and `to` count */
+	msec from_date, to_date;       /* as in struct consumer_options */
 	uint64_t last;                 /* --last; 0: not given */
 	enum record_form form;         /* of the output; see record_form_judge */
 	const char *to_text;           /* --to; NULL: no limit */

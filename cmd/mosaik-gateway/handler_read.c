@@ -240,8 +240,7 @@ static void step(struct task *task)
 		const struct given_position *time = next_time(task, read);
 
 		if (time)
-			query = (struct stream_query){.kind = STREAM_QUERY_OFFSET_AT,
-				.number = stream_offset_at(*time, host_wall()).value};
+			query = stream_query_offset_at((msec)stream_offset_at(*time, host_wall()).value, time->date);
 		else if (read->phase == READ_RECORDS)
 			query = (struct stream_query){.kind = STREAM_QUERY_RECORDS, .number = read->range.first};
 		read->poll_at = msec_min(task_now(task) + POLL_INTERVAL, task_waits_until(task));

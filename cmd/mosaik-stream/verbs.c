@@ -107,7 +107,7 @@ bool verbs_find_offset(struct stream_client *client, struct given_position posit
 	} else if (where.kind == ORIGIN_LAST) {
 		offset = info->next - u64_min(where.value, info->next);
 	} else if (where.kind == ORIGIN_AGE &&
-		verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_OFFSET_AT, .number = where.value}, &answer)) {
+		verbs_query(client, stream_query_offset_at((msec)where.value, position.date), &answer)) {
 		cbor_init(&in, answer);
 		offset = u64_min(cbor_uint(&in), info->next);
 		(void)verbs_check(client, cbor_end(&in));

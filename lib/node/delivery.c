@@ -236,7 +236,7 @@ bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct s
 	if (fact->kind == PRODUCER_WANTED && number_table_get(&delivery->reads, fact->sequence) == NULL)
 		number_table_put(&delivery->reads, fact->sequence, memory_copy(&now, sizeof now));
 	else if (fact->kind == PRODUCER_SOUGHT)
-		node_sought(options->node, now, fact->link, options->ops->offset_at(options->self, fact->age));
+		node_sought(options->node, now, fact->link, options->ops->offset_at(options->self, fact->age, fact->date));
 	else if (fact->kind == PRODUCER_END_SOUGHT)
 		options->ops->barrier(options->self, fact->link);
 	else if (fact->kind == PRODUCER_REFUSED && fact->reason == ERROR_OLDER_RELEASE)

@@ -19,7 +19,7 @@ struct delivery_ops {
 	void (*barrier)(void *self, uint64_t token); /* starts a linearizable read; answer with delivery_on_barrier */
 	/* Proposes the checkpoint, which applies only in this term and if the stored version is `expected` (0: none). */
 	void (*put_group)(void *self, const struct stored_group *group, uint64_t expected);
-	uint64_t (*offset_at)(void *self, msec age); /* see producer_sought */
+	uint64_t (*offset_at)(void *self, msec age, msec date); /* see producer_sought */
 	struct backlog_size (*measure)(void *self, msec now, uint64_t offset);
 };
 

@@ -53,11 +53,11 @@ static void put_group(void *self, const struct stored_group *group, uint64_t exp
 	buffer_fini(&encoded);
 }
 
-static uint64_t offset_at(void *self, msec age)
+static uint64_t offset_at(void *self, msec age, msec date)
 {
 	const struct stream_readers *readers = self;
 
-	return stream_replica_offset_at(readers->replica, readers->now, age);
+	return stream_replica_offset_at(readers->replica, readers->now, age, date);
 }
 
 static struct backlog_size measure(void *self, msec now, uint64_t offset)

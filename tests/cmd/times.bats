@@ -111,3 +111,12 @@ reads_ranges() { # OPTION...
 	mosaik-consume --from -1h --to "$end" s >out
 	[ "$(head -n 1 out)" = before ]
 }
+
+@test "a time selects the same offset whatever the client's clock says" {
+	fill_replica
+	mkdir client && cd client
+	shift_days 5
+	reads '1' --from "$(after 0)" --to "$(after 1)"
+	"${shifted[@]}" mosaik-stream trim s "$(after 0)"
+	reads '1 2 3' --from begin --to end
+}

@@ -655,7 +655,7 @@ static void run_month_off(struct stream_world *world, uint64_t seed)
 	const struct stream_host *leader = leader_of(world);
 	uint64_t next = stream_sim_model(world)->next;
 
-	assert_true(next > 0 && leader && stream_replica_offset_at(leader->replica, world->now, HOUR) == next);
+	assert_true(next > 0 && leader && stream_replica_offset_at(leader->replica, world->now, HOUR, 0) == next);
 	run_for(world, HOUR - 10000);
 	assert_int_equal(world->first, 0);
 	run_for(world, 15000);

@@ -109,8 +109,9 @@ static bool next_damage(void *self, uint64_t *first, uint64_t *count)
 	return false;
 }
 
-static uint64_t offset_at(void *self, msec age)
+static uint64_t offset_at(void *self, msec age, msec date)
 {
+	(void)date;
 	(void)age;
 	return ((struct sim_journal *)self)->first;
 }

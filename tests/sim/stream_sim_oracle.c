@@ -153,7 +153,7 @@ static bool is_known_younger(const struct stream_world *world, uint64_t offset, 
 void stream_sim_check_search(struct stream_host *host, msec age)
 {
 	struct stream_world *world = host->world;
-	uint64_t found = stream_replica_offset_at(host->replica, world->now, age);
+	uint64_t found = stream_replica_offset_at(host->replica, world->now, age, 0);
 
 	for (uint64_t offset = world->first; offset < found; offset++)
 		stream_sim_require(world, !is_known_younger(world, offset, age), "a search by time skips a younger record");

@@ -27,6 +27,7 @@ static enum position_verdict read_date(const char *text, enum position_use use, 
 	msec chosen = use == POSITION_END ? msec_min(date.later, out->wall) : date.earlier;
 
 	out->origin = (struct origin){ORIGIN_AGE, (uint64_t)(out->wall - chosen)};
+	out->date = msec_max(chosen, 1);
 	return date.earlier == date.later ? POSITION_VALID : POSITION_AMBIGUOUS;
 }
 
@@ -36,6 +37,7 @@ enum position_verdict stream_offset_read(const char *text, enum position_use use
 	msec age;
 
 	out->wall = wall;
+	out->date = 0;
 	if (use == POSITION_START && strcmp(text, "begin") == 0)
 		out->origin = (struct origin){.kind = ORIGIN_OLDEST};
 	else if (strcmp(text, "end") == 0)

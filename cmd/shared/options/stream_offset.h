@@ -14,6 +14,7 @@
 struct given_position {
 	struct origin origin;
 	msec wall; /* from which an age counts */
+	msec date; /* since 1970, if the age was given as a time; otherwise 0 */
 };
 
 /*

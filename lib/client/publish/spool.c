@@ -124,7 +124,7 @@ void spool_on_fact(struct spool *spool, msec now, const struct streams_fact *fac
 	else if (fact->kind == PRODUCER_WANTED)
 		spool->ops->read(spool->journal, fact->sequence);
 	else if (fact->kind == PRODUCER_SOUGHT)
-		node_sought(spool->node, now, fact->link, spool->ops->offset_at(spool->journal, fact->age));
+		node_sought(spool->node, now, fact->link, spool->ops->offset_at(spool->journal, fact->age, fact->date));
 	else if (fact->kind == PRODUCER_END_SOUGHT)
 		node_sought(spool->node, now, fact->link, accepted_end(spool));
 }

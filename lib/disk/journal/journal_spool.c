@@ -114,16 +114,17 @@ static bool next_damage(void *self, uint64_t *first, uint64_t *count)
 	return false;
 }
 
-static uint64_t offset_at(void *self, msec age)
-{
-	return journal_offset_at(journal_of(self), 0, (struct age_limit){host_wall(), age});
-}
-
 static uint64_t offset_at_date(void *self, msec date)
 {
 	msec wall = host_wall();
 
 	return journal_offset_at(journal_of(self), 0, (struct age_limit){wall, wall - date});
+}
+
+static uint64_t offset_at(void *self, msec age, msec date)
+{
+	return date != 0 ? offset_at_date(self, date)
+			 : journal_offset_at(journal_of(self), 0, (struct age_limit){host_wall(), age});
 }
 
 static struct backlog_size measure(void *self, msec now, uint64_t offset)

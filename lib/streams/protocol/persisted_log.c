@@ -261,8 +261,10 @@ bool producer_seek(struct producer *producer, msec now, struct stream_link *link
 	fact = producer_put_fact(producer, is_start ? PRODUCER_SOUGHT : PRODUCER_END_SOUGHT);
 	fact->peer = link->peer;
 	fact->link = link->id;
-	if (is_start)
+	if (is_start) {
 		fact->age = (msec)wish->from.value;
+		fact->date = wish->date;
+	}
 	return true;
 }
 

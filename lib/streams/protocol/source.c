@@ -774,6 +774,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_ASK:
 	case STREAM_ANSWER:
 	case STREAM_SINCE:
+	case STREAM_DATE:
 	case STREAM_STATUS:
 	case STREAM_TAKEN:
 	case STREAM_PARTED:

@@ -28,12 +28,14 @@ static struct blob *make_request(const struct source *source)
 	return stream_wire_attach(&options->stream, options->criteria, &reader);
 }
 
-/* The message carries an age instead of a time, because clocks differ. */
-static struct blob *make_since(const struct consumer *consumer, msec now, struct origin from)
+/* An age does not depend on the clocks, but shifts with the message's delay. A date always selects the same record. */
+static void send_start(const struct source *source, msec now, struct origin from, msec date, struct outbox *out)
 {
 	if (from.kind == ORIGIN_AGE)
-		from.value += (uint64_t)(now - consumer->since);
-	return stream_wire_since(from);
+		from.value += (uint64_t)(now - source->consumer->since);
+	outbox_send(out, source->link->id, stream_wire_since(from));
+	if (from.kind == ORIGIN_AGE && date != 0 && (source->skills & SKILL_V0_7))
+		outbox_send(out, source->link->id, stream_wire_date(date));
 }
 
 static struct blob *make_intro(const struct source *source, msec now)
@@ -80,7 +82,7 @@ static void seek_limit(const struct source *source, msec now, struct outbox *out
 {
 	const struct consumer *consumer = source->consumer;
 
-	outbox_send(out, source->link->id, make_since(consumer, now, (struct origin){ORIGIN_AGE, consumer->options.to.offset}));
+	send_start(source, now, (struct origin){ORIGIN_AGE, consumer->options.to.offset}, consumer->options.to_date, out);
 	outbox_send(out, source->link->id, stream_wire_peek());
 	outbox_send(out, source->link->id,
 		stream_wire_attach(&consumer->options.stream, bytes_of(NULL, 0), &(struct reader_claim){.key = consumer->key}));
@@ -95,7 +97,7 @@ void source_send_request(const struct source *source, msec now, struct outbox *o
 		return;
 	}
 	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
-		outbox_send(out, source->link->id, make_since(source->consumer, now, source->consumer->options.from));
+		send_start(source, now, source->consumer->options.from, source->consumer->options.from_date, out);
 	if (source->consumer->options.wants_about && (source->skills & SKILL_ABOUT))
 		outbox_send(out, source->link->id, stream_wire_describe());
 	if (!group_mode_is_default(&source->consumer->options.mode))

@@ -60,6 +60,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_COMPRESSED] = 4,
 		[STREAM_GROW] = 2,
 		[STREAM_FIELDS] = 3,
+		[STREAM_DATE] = 2,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -191,6 +192,11 @@ struct blob *stream_wire_status(uint64_t sequence, uint64_t status)
 struct blob *stream_wire_since(struct origin from)
 {
 	return of_numbers(STREAM_SINCE, (uint64_t[]){from.kind, from.value});
+}
+
+struct blob *stream_wire_date(msec date)
+{
+	return of_numbers(STREAM_DATE, (uint64_t[]){(uint64_t)date});
 }
 
 struct blob *stream_wire_intro(const struct stream_intro *intro)
@@ -743,6 +749,9 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_STATUS:
 	case STREAM_SINCE:
 		decode_since(in, message);
+		break;
+	case STREAM_DATE:
+		message->date = (msec)cbor_uint_up_to(in, INT64_MAX / 2);
 		break;
 	case STREAM_NEXT:
 		decode_next(in, message);

@@ -49,7 +49,8 @@ enum stream_message_kind {
 	STREAM_SPARE = 35,
 	STREAM_COMPRESSED = 36,
 	STREAM_GROW = 37,
-	STREAM_FIELDS = 38
+	STREAM_FIELDS = 38,
+	STREAM_DATE = 39
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -130,6 +131,7 @@ struct stream_message {
 	bool stopped;              /* PARTED */
 	struct peer_lack lack;     /* REFUSED; its names are borrowed */
 	struct origin from;        /* SINCE */
+	msec date;                 /* DATE */
 	struct stream_intro intro;       /* INTRO */
 	struct stream_session session;   /* SESSION */
 	msec produced;             /* STAMP: as in struct stamp */
@@ -155,6 +157,7 @@ struct blob *stream_wire_ask(void);
 struct blob *stream_wire_grow(uint64_t room_max);
 struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes part);
 struct blob *stream_wire_since(struct origin from);
+struct blob *stream_wire_date(msec date);
 struct blob *stream_wire_intro(const struct stream_intro *intro);
 struct blob *stream_wire_session(const struct stream_session *session);
 struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills); /* skills: of the receiver */

@@ -177,6 +177,10 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 		link->wish.from = message->from;
 		return OK;
 	}
+	if (message->kind == STREAM_DATE && link->wish.from.kind == ORIGIN_AGE && link->wish.date == 0) {
+		link->wish.date = message->date;
+		return OK;
+	}
 	if (message->kind == STREAM_INTRO && !link->wish.has_intro) {
 		take_intro(&link->wish, now, &message->intro);
 		return OK;

@@ -200,6 +200,7 @@ struct streams_fact {
 	uint64_t answer_offset;    /* ANSWER: bytes of the answer before this part */
 	struct bytes answer;       /* ANSWER: inside message */
 	msec age;                  /* SOUGHT: find the first record that is not older than this */
+	msec date;                 /* SOUGHT: unless it is 0, this time since 1970 replaces the age */
 	uint64_t status;           /* GAVE_UP: what the last command ended with; 0: nobody said */
 	uint64_t again;            /* SUBSCRIBED, BATCH: records before this one may have been seen by another consumer */
 	bool resumes;              /* SUBSCRIBED: the producer goes on from where the last subscription was lost, */

@@ -66,6 +66,7 @@ struct wish {
 	struct id name;                        /* JOIN: of the crew */
 	bool answers;                          /* JOIN */
 	struct origin from;                    /* SINCE */
+	msec date;                             /* DATE; 0: none */
 	struct group_mode mode;                /* MODE */
 	bool has_intro;
 	struct stream_intro intro;             /* without its label, */

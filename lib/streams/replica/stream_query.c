@@ -3,6 +3,19 @@
 
 #include "core/wire/cbor.h"
 
+struct stream_query stream_query_offset_at(msec age, msec date)
+{
+	struct stream_query query = {.kind = STREAM_QUERY_OFFSET_AT, .number = (uint64_t)age};
+
+	bytes_put_be64(query.id.byte, (uint64_t)date);
+	return query;
+}
+
+msec stream_query_date(const struct stream_query *query)
+{
+	return (msec)(bytes_get_be64(query->id.byte) & INT64_MAX / 2);
+}
+
 void stream_query_encode(const struct stream_query *query, struct buffer *out)
 {
 	cbor_put_array(out, 3);

@@ -15,7 +15,10 @@ enum stream_query_kind {
 	STREAM_QUERY_NEXT_GROUP, /* the same for the first group with a greater id */
 	/* number: the index of an item. Answer: some items from there on, or nothing. Needs a snapshot read. */
 	STREAM_QUERY_ITEMS,
-	/* number: an age in msec. Answer, as a CBOR number: the first offset of that age, or an earlier one. */
+	/*
+	 * number: an age in msec. id: starts with a date that replaces it, or is zero; version 0.6 ignores that. Answer, as a CBOR
+	 * number: the first offset of that age, or an earlier one.
+	 */
 	STREAM_QUERY_OFFSET_AT,
 	/*
 	 * number: an offset below the next one. Answer: a page that starts there (stream_batch.h). ERROR_STALE: the record was
@@ -55,6 +58,8 @@ struct stream_checkpoint {
 };
 
 /* The encoders append. */
+struct stream_query stream_query_offset_at(msec age, msec date); /* date: since 1970; 0: none */
+msec stream_query_date(const struct stream_query *query); /* of such a query */
 void stream_query_encode(const struct stream_query *query, struct buffer *out);
 MUST_CHECK enum error stream_query_decode(struct bytes encoded, struct stream_query *out);
 bool stream_query_needs_read(struct bytes encoded);

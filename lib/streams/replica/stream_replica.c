@@ -491,7 +491,7 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 		return;
 	}
 	if (query->kind == STREAM_QUERY_OFFSET_AT && replica->gate.intake != STREAM_IS_STARTING)
-		cbor_put_uint(&answer, stream_replica_offset_at(replica, now, (msec)query->number));
+		cbor_put_uint(&answer, stream_replica_offset_at(replica, now, (msec)query->number, stream_query_date(query)));
 	group_answer(replica->options.group, now, ticket, answer.size > 0 ? OK : ERROR_BUSY, buffer_bytes(&answer));
 	buffer_fini(&answer);
 }

@@ -144,9 +144,10 @@ static uint64_t skip_older_backlog(const struct stream_replica *replica, uint64_
 	return offset;
 }
 
-uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age)
+uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age, msec date)
 {
-	const struct age_limit limit = {msec_max(0, now + replica->gate.clock_ahead), age};
+	msec wall = msec_max(0, now + replica->gate.clock_ahead);
+	const struct age_limit limit = {wall, date != 0 ? wall - date : age};
 	struct dated_records extent = first_within(replica,
 		limit); /* bounds the answer, because the journal may lack records */
 	uint64_t offset = replica->options.disk->offset_at(replica->options.disk_self, extent.first, limit);

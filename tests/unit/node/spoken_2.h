@@ -137,6 +137,7 @@ static const struct spoken spoken_2[] = {
 	{"streams", 36, "8418240702456672616d65"},
 	{"streams", 37, "8218251a00010000"},
 	{"streams", 38, "831826186405"},
+	{"streams", 39, "8218271b0000018bcfe56800"},
 	{"handshake", 1,
 		"870158204d167f04fb1ec2a23989900293fc1ba3bdf0a1bab236ad046115c5b54f5bf1210100055820308f494100ecbae5165a68ff083bc466eef9c0"
 		"4a4a5b3a46882a5a920aa68ecef6"},

@@ -230,6 +230,7 @@ static void say_stream_accounting(void)
 	say("streams", STREAM_COMPRESSED, stream_wire_compressed(7, 2, bytes_of_text("frame")), read_stream);
 	say("streams", STREAM_GROW, stream_wire_grow(65536), read_stream);
 	say("streams", STREAM_FIELDS, stream_wire_fields((struct field_survey){100, 5}), read_stream);
+	say("streams", STREAM_DATE, stream_wire_date(1700000000000), read_stream);
 	stamp_drop(&stamp);
 }
 

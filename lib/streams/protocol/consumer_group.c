@@ -253,7 +253,10 @@ enum error crew_refusal(const struct producer *producer, const struct stream_lin
 	/* Every election empties the groups of a replicated stream, so their filters are fixed. */
 	if (producer->options.is_leader || wish->mode.order != ORDER_NONE)
 		return ERROR_CONFLICT;
-	if (crew_is_ordered(crew))
+	/* An older version reads the same conditions as another filter, which would skip the backlog. */
+	uint64_t skills = link->skills | criteria_needs(criteria_bytes(wish->criteria));
+
+	if (crew_is_ordered(crew) || (criteria_needs(criteria_bytes(crew->account->criteria)) & ~skills) != 0)
 		return link->skills & SKILL_ORDER ? ERROR_CONFLICT : ERROR_NOT_ALLOWED;
 	return crew->workers == 0 ? OK : ERROR_NOT_ALLOWED;
 }

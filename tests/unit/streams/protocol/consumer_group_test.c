@@ -2,6 +2,7 @@
 #include "mesh.h"
 
 #include "core/base/rng.h"
+#include "streams/records/criteria.h"
 
 static const struct producer_options defaults = {.max_stall = 20000, .linger = 5000, .tries_max = 3};
 
@@ -20,6 +21,7 @@ struct scene {
 	unsigned marked[RECORDS];
 	uint64_t written, gave_up, lost;
 	bool runs_commands;
+	struct bytes criteria;
 };
 
 static struct scene *scene_new(size_t nodes, struct producer_options options)
@@ -95,6 +97,7 @@ static void subscribe(struct scene *scene, size_t n, uint64_t room)
 			.record_max = RECORD_MAX,
 			.crew = id_hash(bytes_of_text("crew")),
 			.runs_commands = scene->runs_commands,
+			.criteria = scene->criteria,
 			.room = room});
 	consumer_producer_found(node->streams, scene->mesh->now, scene->worker[n], &scene->mesh->node[0].id, &node->out);
 	run(scene);
@@ -323,6 +326,35 @@ static void a_member_does_not_join_a_producer_without_groups(void **state)
 	scene_free(scene);
 }
 
+static void only_a_version_with_its_operators_changes_a_filter(void **state)
+{
+	struct buffer first = {0}, second = {0};
+	struct criterion criterion = {CRITERION_NOT_EQUAL, bytes_of_text("s"), bytes_of_text("500")};
+
+	(void)state;
+	assert_int_equal(criteria_encode(&criterion, 1, &first), OK);
+	criterion = (struct criterion){CRITERION_FIELD, bytes_of_text("s!"), bytes_of_text("500")};
+	assert_int_equal(criteria_encode(&criterion, 1, &second), OK);
+	for (size_t is_current = 0; is_current < 2; is_current++) {
+		struct scene *scene = scene_new(3, defaults);
+
+		scene->mesh->skills |= SKILL_V0_7;
+		scene->criteria = buffer_bytes(&first);
+		subscribe(scene, 1, 1);
+		produce(scene, 5);
+		assert_int_equal(scene->held[1], 1);
+		cut_link(scene, 1, ERROR_REFUSED);
+		if (!is_current)
+			scene->mesh->skills &= ~SKILL_V0_7;
+		scene->criteria = buffer_bytes(&second);
+		subscribe(scene, 2, 1);
+		assert_int_equal(producer_subscribers(scene->producer), is_current);
+		scene_free(scene);
+	}
+	buffer_fini(&first);
+	buffer_fini(&second);
+}
+
 static void a_replaced_connection_uses_up_no_retry(void **state)
 {
 	static const enum error reasons[] = {ERROR_STALE, ERROR_IDLE};
@@ -481,6 +513,7 @@ int main(void)
 		cmocka_unit_test(a_group_keeps_its_offset),
 		cmocka_unit_test(a_late_member_returns_its_unacknowledged_records),
 		cmocka_unit_test(a_member_does_not_join_a_producer_without_groups),
+		cmocka_unit_test(only_a_version_with_its_operators_changes_a_filter),
 		cmocka_unit_test(a_replaced_connection_uses_up_no_retry),
 		cmocka_unit_test(every_record_is_done),
 	};

@@ -47,6 +47,16 @@ spool() {
 	[ ! -s out ]
 }
 
+@test "a day that does not exist is a usage error, and deletes nothing" {
+	local words
+	replica
+	for words in 'consume s --from' 'consume s --to' 'stream rewind s g' 'stream trim s'; do
+		run -64 mosaik $words 2025-11-31T12:00
+		[[ $output == *"'2025-11-31T12:00' does not exist, because that month has fewer days"* ]]
+	done
+	selects '1 2 10 11'
+}
+
 @test "a field that no record has causes one warning" {
 	replica
 	peek --where 'n>0' --where 'lvl!=debug'

@@ -19,9 +19,10 @@ bool stream_offset_lacks_unit(const char *text)
 static enum position_verdict read_date(const char *text, enum position_use use, struct given_position *out)
 {
 	struct date_readings date;
+	enum date_verdict verdict = date_text_parse(text, &date);
 
-	if (!date_text_parse(text, &date))
-		return POSITION_MALFORMED;
+	if (verdict != DATE_VALID)
+		return verdict == DATE_NO_SUCH_DAY ? POSITION_NO_SUCH_DAY : POSITION_MALFORMED;
 	if (date.earlier > out->wall)
 		return POSITION_IN_FUTURE;
 	msec chosen = use == POSITION_END ? msec_min(date.later, out->wall) : date.earlier;
@@ -62,6 +63,8 @@ struct given_position stream_offset_parse(const char *option, const char *text, 
 	if (verdict == POSITION_MALFORMED)
 		usage_error("%s: '%s' is not %s, an offset, " STREAM_OFFSET_TIMES, option, text,
 			use == POSITION_START ? "begin, end, end-N" : "end");
+	if (verdict == POSITION_NO_SUCH_DAY)
+		usage_error("%s: '%s' does not exist, because that month has fewer days", option, text);
 	if (verdict == POSITION_IN_FUTURE)
 		usage_error("%s: '%s' is in the future; give a past time, or end", option, text);
 	if (verdict == POSITION_AMBIGUOUS)

@@ -27,6 +27,7 @@ enum position_verdict {
 	POSITION_VALID,
 	POSITION_AMBIGUOUS,
 	POSITION_IN_FUTURE,
+	POSITION_NO_SUCH_DAY,
 	POSITION_MALFORMED
 }; /* the first two set *out */
 

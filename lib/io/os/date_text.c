@@ -85,7 +85,7 @@ static const char *read_time_of_day(const char *text, struct tm *parts, msec *fr
 	if (!rest || *rest != ':')
 		return rest;
 	rest = strptime(rest, ":%S", parts);
-	if (!rest)
+	if (!rest || parts->tm_sec > 60)
 		return NULL;
 	struct bytes after = bytes_of_text(rest);
 
@@ -93,16 +93,27 @@ static const char *read_time_of_day(const char *text, struct tm *parts, msec *fr
 	return (const char *)after.data;
 }
 
-bool date_text_parse(const char *text, struct date_readings *out)
+/* timegm moves a day that does not exist into the next month. */
+static bool has_day(const struct tm *parts)
+{
+	struct tm day = {.tm_year = parts->tm_year, .tm_mon = parts->tm_mon, .tm_mday = parts->tm_mday};
+
+	(void)timegm(&day);
+	return day.tm_mon == parts->tm_mon;
+}
+
+enum date_verdict date_text_parse(const char *text, struct date_readings *out)
 {
 	struct tm parts = {0};
 	msec fraction = 0;
 	time_t offset;
 
 	if (*text == '@')
-		return parse_seconds(bytes_of_text(text + 1), out);
+		return parse_seconds(bytes_of_text(text + 1), out) ? DATE_VALID : DATE_MALFORMED;
 	const char *rest = strptime(text, "%Y-%m-%d", &parts);
 
+	if (rest && !has_day(&parts))
+		return DATE_NO_SUCH_DAY;
 	if (rest && *rest != '\0' && !text_is(bytes_of_text(rest), "Z"))
 		rest = read_time_of_day(rest, &parts, &fraction);
 	if (rest && *rest == '\0')
@@ -110,6 +121,6 @@ bool date_text_parse(const char *text, struct date_readings *out)
 	else if (rest && parse_zone(bytes_of_text(rest), &offset))
 		out->earlier = out->later = (msec)(timegm(&parts) - offset) * 1000 + fraction;
 	else
-		return false;
-	return true;
+		return DATE_MALFORMED;
+	return DATE_VALID;
 }

@@ -8,8 +8,6 @@
 #ifndef OS_DATE_TEXT_H
 #define OS_DATE_TEXT_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 /* Both are msec since 1970. They differ for a local time that a change of the zone's offset repeats or skips. */
@@ -17,7 +15,9 @@ struct date_readings {
 	msec earlier, later;
 };
 
-/* Cuts a fraction to whole milliseconds. Returns false for any other text. */
-bool date_text_parse(const char *text, struct date_readings *out);
+enum date_verdict { DATE_VALID, DATE_NO_SUCH_DAY, DATE_MALFORMED }; /* *out is valid only with the first */
+
+/* Cuts a fraction to whole milliseconds. A leap second counts as the second after it. */
+enum date_verdict date_text_parse(const char *text, struct date_readings *out);
 
 #endif

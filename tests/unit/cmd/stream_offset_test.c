@@ -63,7 +63,7 @@ static void other_texts_are_refused(void **state)
 	static const char *const malformed[] = {"", "@", "@-1", "@1.", "@1x", "@1769860800000", "-inf", "12:00", "2026-01-31T",
 		"2026-01-31T12", "2026-01-31-12:00", "2026-01-31T12:00.5", "2026-01-31T12:00:", "2026-01-31T12:00+1",
 		"2026-01-31T12:00+24:00", "2026-01-31T12:00+01:", "2026-01-31T12:00+01:60", "2026-01-31T12:00Z+01", "begin",
-		"end-1"};
+		"end-1", "2025-13-01", "2025-01-32", "2025-01-00", "2025-01-01T24:00", "2025-01-01T12:00:61"};
 	struct given_position position;
 
 	(void)state;
@@ -73,12 +73,26 @@ static void other_texts_are_refused(void **state)
 	assert_int_equal(stream_offset_read("2026-01-31T13:00:00.001Z", POSITION_END, NOW, &position), POSITION_IN_FUTURE);
 }
 
+static void a_day_must_exist(void **state)
+{
+	static const char *const impossible[] = {"2025-11-31", "2025-02-29Z", "2024-02-30T12:00", "1900-02-29",
+		"2025-04-31T00:00:00+01:00"};
+	struct given_position position;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof impossible / sizeof *impossible; i++)
+		assert_int_equal(stream_offset_read(impossible[i], POSITION_START, NOW, &position), POSITION_NO_SUCH_DAY);
+	expect("2024-02-29Z", POSITION_START, POSITION_VALID, INT64_C(1709164800000));
+	expect("2016-12-31T23:59:60Z", POSITION_START, POSITION_VALID, INT64_C(1483228800000));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_form_names_its_time),
 		cmocka_unit_test(an_ambiguous_time_widens_the_range),
 		cmocka_unit_test(other_texts_are_refused),
+		cmocka_unit_test(a_day_must_exist),
 	};
 
 	setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);

@@ -47,6 +47,20 @@ spool() {
 	[ ! -s out ]
 }
 
+@test "a reversed operator stays a part of the value, and a pattern selects that value without a warning" {
+	local value
+	replica
+	for value in '>500' '<5' '~/api'; do
+		mosaik-produce --replicated s -m "{\"n\":0,\"v\":\"$value\"}"
+		peek --where "v=$value"
+		[ "$(jq -r .v out)" = "$value" ]
+		grep "the ${value:0:1} is part of the value.* FIELD~${value:0:1}" err
+		selects 0 --where "v~$value"
+	done
+	run -64 mosaik-consume --where 'n<>2' s
+	[[ $output == *'write !='* ]]
+}
+
 @test "a day that does not exist is a usage error, and deletes nothing" {
 	local words
 	replica

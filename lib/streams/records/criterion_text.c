@@ -32,9 +32,26 @@ const char *criterion_parse(struct bytes text, struct criterion *out)
 		*out = (struct criterion){operators[i].kind, head, value};
 		if (out->kind == CRITERION_WILDCARD && value.size > WILDCARD_SIZE_MAX)
 			return "has a pattern of more than 256 bytes";
+		if (out->kind == CRITERION_LESS && text_starts_with(value, ">"))
+			return "has <>, which is not an operator; write != for 'not equal'";
 		return head.size > 0 ? NULL : "has no field before its operator";
 	}
 	return "is not FIELD=VALUE, and has none of the operators != < <= > >= ~";
+}
+
+static const char *reversed_operator_warning(struct bytes value)
+{
+	/* Without an operand, the character cannot be meant as an operator. */
+	switch (value.size > 1 ? value.data[0] : 0) {
+	case '>':
+		return "the > is part of the value; write FIELD>=... to compare, or FIELD~>... if the value starts with >";
+	case '<':
+		return "the < is part of the value; write FIELD<=... to compare, or FIELD~<... if the value starts with <";
+	case '~':
+		return "the ~ is part of the value; write FIELD~... for a pattern, or FIELD~~... if the value starts with ~";
+	default:
+		return NULL;
+	}
 }
 
 const char *criterion_warning(const struct criterion *criterion)
@@ -47,5 +64,5 @@ const char *criterion_warning(const struct criterion *criterion)
 		return "the second = is part of the value";
 	if (criterion->kind != CRITERION_FIELD && text_starts_with(criterion->value, " "))
 		return "the space after the operator is part of the value";
-	return NULL;
+	return criterion->kind == CRITERION_FIELD ? reversed_operator_warning(criterion->value) : NULL;
 }

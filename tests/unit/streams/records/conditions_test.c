@@ -62,8 +62,11 @@ static void a_condition_splits_at_its_first_equals_sign(void **state)
 		{"a<b>c", "a", "b>c", CRITERION_LESS, false}, {"a b>~", "a b", "~", CRITERION_GREATER, false},
 		{"a.b~*<", "a.b", "*<", CRITERION_WILDCARD, false}, {"a==b", "a", "=b", CRITERION_FIELD, true},
 		{".a=b", ".a", "b", CRITERION_FIELD, true}, {"a = b", "a ", " b", CRITERION_FIELD, true},
-		{"a> 1", "a", " 1", CRITERION_GREATER, true}};
-	static const char *const invalid[] = {"", "a", "a!", "=a", "!=a", "<=", ">1", "~a"};
+		{"a> 1", "a", " 1", CRITERION_GREATER, true}, {"a=>1", "a", ">1", CRITERION_FIELD, true},
+		{"a=<1", "a", "<1", CRITERION_FIELD, true}, {"a=~b", "a", "~b", CRITERION_FIELD, true},
+		{"a~>1", "a", ">1", CRITERION_WILDCARD, false}, {"a~~b", "a", "~b", CRITERION_WILDCARD, false},
+		{"a!=<b>", "a", "<b>", CRITERION_NOT_EQUAL, false}, {"a<>b=c", "a<>b", "c", CRITERION_FIELD, false}};
+	static const char *const invalid[] = {"", "a", "a!", "=a", "!=a", "<=", ">1", "~a", "a<>1"};
 	char large[WILDCARD_SIZE_MAX + 3] = "a~";
 	struct criterion parsed;
 

@@ -160,6 +160,9 @@ static void tell_missing(const struct catalog_waiting *waiting, const char *netw
 			report("deadline", NULL, "%s%s%s%s: %llu of %llu in network '%s'", condition->kind, *condition->name ? " '" : "s",
 				condition->name, *condition->name ? "'" : "", (unsigned long long)condition->found,
 				(unsigned long long)condition->wanted, network);
+		if (!waiting->for_absence && !holds(waiting, condition) && condition->whole_found > 0)
+			report("deadline", NULL, "a node has the tag '%s'; to wait for that tag, write '%s=1'", condition->whole,
+				condition->whole);
 	}
 }
 

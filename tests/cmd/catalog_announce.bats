@@ -145,6 +145,10 @@ has_tags() { [ "$(mosaik-catalog peers service -o tags | tr , '\n' | sort | xarg
 	echo port >>tags
 	mosaik-catalog wait -t port -W "$(scaled 20)"
 	eventually times_out "tag 'port': 1 of 2 " -t port=2
+	eventually times_out "write 'port=2=1'" -t port=2
+	mosaik-catalog wait -t port=2=1 -W "$(scaled 20)"
+	run -124 mosaik-catalog wait -t port=3 -W 1
+	[[ $output != *"write '"* ]]
 	eventually times_out "tag 'port=2': still 1 " --absent -t port=2
 	echo port >tags
 	mosaik-catalog wait --absent -t port=2 -W "$(scaled 20)"

@@ -86,11 +86,14 @@ static const struct catalog_row subcommands[] = {
 		self_id, ANY_NUMBER, CATALOG_OFFLINE},
 	{{"watch", "[-- CMD...]", "print nodes that join, change or leave, or run CMD",
 		.options = "tag stream group count initial retry settle columns",
-		.page = "Print nodes that join, change or leave, or run CMD for each change."},
+		.page = "Print nodes that join, change or leave, or run CMD for each change.\n"
+			"CMD gets MOSAIK_EVENT, MOSAIK_PEER, MOSAIK_ADDR, MOSAIK_PEER_TAGS,\n"
+			"MOSAIK_PEER_STREAMS, MOSAIK_PEER_GROUPS and MOSAIK_PEER_HOST."},
 		watch_run, ANY_NUMBER, CATALOG_ENDLESS},
 	{{"wait", "", "wait for nodes, tags, streams or groups",
 		.options = "tag stream group peers consumers absent",
-		.page = "Wait until the network has the nodes that the options describe."},
+		.page = "Wait until the network has the nodes that the options describe.\n"
+			"A tag such as port=8080 looks like a count, so write -t port=8080=1."},
 		wait_run, 1, CATALOG_BRIEF},
 	{{"ping", "PEER", "measure round trips to a peer or HOST:PORT",
 		.options = "count columns",

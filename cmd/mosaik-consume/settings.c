@@ -26,7 +26,9 @@ static const struct option_row rows[] = {
 	{0, "job-timeout", OPTION_DURATION, FIELD(job_timeout, msec), "DUR", NULL, "stop COMMAND after DUR, as a failed attempt"},
 	{0, "drain", OPTION_DURATION, FIELD(drain, msec), "DUR", NULL, "after a signal, let commands run for DUR"},
 	{0, "persistent", OPTION_VARIANT_1, FIELD(style.protocol, enum worker_protocol), NULL, NULL,
-		"keep COMMAND running, and pass records as lines"},
+		"keep COMMAND running, and pass records as lines:\n"
+		"it reads 'job ID AGAIN DATA', and must print and\n"
+		"flush 'ok ID' or 'err ID'; tabs separate fields"},
 	{0, "persistent-json", OPTION_VARIANT_2, FIELD(style.protocol, enum worker_protocol), NULL, NULL,
 		"keep COMMAND running, and exchange JSON lines"},
 	{0, "prefetch", OPTION_NUMBER, FIELD(prefetch, uint64_t), "N", NULL, "with --as: let N records wait for a free command"},
@@ -36,15 +38,21 @@ static const struct option_row rows[] = {
 	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", "do not warn that read records may be deleted"},
 	{0, "no-sync", OPTION_FLAG, FIELD(no_sync, bool), NULL, NULL, "with --as: acknowledge before a file is synced"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", "send the output of COMMAND to the producer"},
-	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end[-N], an offset, -10m or a time"},
-	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, an offset, -10m or a time"},
+	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM",
+		"start at begin, end[-N], an offset, -10m or a time:\n"
+		"2026-01-31[T12:00[:00][Z|+01:00]] or @SECONDS"},
+	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL,
+		"exit at the current end, an offset, -10m or a time\n"
+		"such as 2026-01-31T12:00; not with --as or --reply"},
 	{'e', "end", OPTION_FLAG, FIELD(end, bool), NULL, NULL, "exit when all known producers have ended"},
 	{0, "idle", OPTION_DURATION, FIELD(idle, msec), "DUR", "MOSAIK_IDLE", "exit after DUR without a record"},
 	{0, "for", OPTION_DURATION, FIELD(run_for, msec), "DUR", "MOSAIK_FOR", "exit after DUR"},
 	{0, "producer-tag", OPTION_TEXTS, FIELD(producer_tags, struct texts), "TAG", "MOSAIK_PRODUCER_TAGS",
 		"read only from producers with TAG; repeatable"},
 	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", "MOSAIK_PREFIX", "select records that start with TEXT"},
-	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL, "select JSON records; also != < <= > >= and ~GLOB"},
+	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL,
+		"select JSON records; also != < <= > >= and ~GLOB;\n"
+		"!= also matches records without FIELD"},
 	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", "MOSAIK_PARALLEL", "run up to N commands at a time (default 1)"},
 	{0, "strict", OPTION_FLAG, FIELD(strict, bool), NULL, "MOSAIK_STRICT", "exit with status 65 if a record is missed"},
 	{0, "producer", OPTION_TEXTS, FIELD(producers, struct texts), "PEER", "MOSAIK_PRODUCERS",

@@ -57,7 +57,10 @@ static const struct stream_row subcommands[] = {
 			 "or a time (2026-01-31T12:00:00+01:00, @SECONDS)."},
 		verbs_rewind, 3, 3},
 	{{"delete-group", "STREAM GROUP", "delete a consumer group", .options = "id"}, verbs_delete_group, 2, 2},
-	{{"mark", "STREAM NAME", "print the highest number of a publisher", .options = "id"}, verbs_mark, 2, 2},
+	{{"mark", "STREAM NAME", "print the highest number of a publisher", .options = "id",
+		 .page = "Print the highest number of the publisher NAME. -j prints it as mark, and\n"
+			 "as the string mark_str, for parsers that round numbers above 2^53."},
+		verbs_mark, 2, 2},
 	{{"marks", "STREAM", "list the named publishers", .options = "local columns id"}, verbs_marks, 1, 1},
 	{{"reset-mark", "STREAM NAME [N]", "delete a publisher's mark, or set it to N", .options = "id"}, verbs_reset_mark, 2,
 		3},

@@ -47,6 +47,18 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 	[ "$(mosaik version)" = "$(mosaik -V)" ]
 }
 
+@test "the help has the formats and names that a script needs" {
+	local variable
+	run -0 mosaik-consume -h
+	[[ $output == *"--persistent "*"job ID AGAIN DATA"*"ok ID"*"--persistent-json "* ]]
+	[[ $output == *"--from WHERE "*2026-01-31*@SECONDS*"--to end"*2026-01-31*"not with --as"*"--end "* ]]
+	grep -E '^ {29}!= also matches records without FIELD$' <<<"$output"
+	[[ $(mosaik-catalog wait -h) == *port=8080=1* && $(mosaik-stream mark -h) == *mark_str* ]]
+	for variable in EVENT PEER ADDR PEER_TAGS PEER_STREAMS PEER_GROUPS PEER_HOST; do
+		mosaik-catalog watch -h | grep -w "MOSAIK_$variable"
+	done
+}
+
 @test "rm and del are synonyms, and a map accepts set" {
 	for kind in map set vec pqueue; do
 		background "mosaik-$kind" -q serve s

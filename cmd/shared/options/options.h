@@ -50,7 +50,7 @@ struct option_row {
 	size_t offset;               /* into the command's settings struct */
 	const char *value;           /* placeholder in help: "NAME"; NULL for flags */
 	const char *environment;     /* variables, separated by spaces, of which the first that is set counts; NULL: none */
-	const char *help;            /* one line of up to 50 columns */
+	const char *help;            /* lines of up to 51 columns */
 };
 
 static inline bool option_is_flag(const struct option_row *row)

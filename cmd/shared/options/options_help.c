@@ -60,6 +60,17 @@ static void row_format(const struct option_row *row, char *out, size_t size)
 		row->kind == OPTION_OPTIONAL_DURATION ? "]" : "");
 }
 
+/* Starts at the cursor, and indents the lines after the first. */
+static void print_lines(const char *text, int indent)
+{
+	for (const char *line = text; *line;) {
+		int size = (int)strcspn(line, "\n");
+
+		printf("%*s%.*s\n", line == text ? 0 : indent, "", size, line);
+		line += size + (line[size] == '\n');
+	}
+}
+
 /* Prints the program's own options, or those that it shares with other programs. */
 static void print_options(const struct command *command, const struct option_rows *rows, const struct subcommand *verb,
 	bool are_common)
@@ -73,10 +84,11 @@ static void print_options(const struct command *command, const struct option_row
 		if (!row_for(command, verb, rows->row[i], &row) || !row.help)
 			continue;
 		row_format(&row, left, sizeof left);
+		printf("%s  %-*s ", heading, LEFT_COLUMN, left);
 		if (row.kind == OPTION_FRAMING && command->framings)
-			printf("%s  %-*s use one of: %s\n", heading, LEFT_COLUMN, left, command->framings);
+			printf("use one of: %s\n", command->framings);
 		else
-			printf("%s  %-*s %s\n", heading, LEFT_COLUMN, left, row.help);
+			print_lines(row.help, LEFT_COLUMN + 3);
 		heading = "";
 	}
 }
@@ -108,13 +120,8 @@ static void print_verb(const struct command *command, const struct subcommand *v
 {
 	const char *synonym = options_synonym_of(command, verb);
 
-	printf("usage: %s %s [options]%s%s\n", command->name, verb->name, *verb->operands ? " " : "", verb->operands);
-	for (const char *line = verb->page ? verb->page : verb->help; *line;) {
-		int size = (int)strcspn(line, "\n");
-
-		printf("  %.*s\n", size, line);
-		line += size + (line[size] == '\n');
-	}
+	printf("usage: %s %s [options]%s%s\n  ", command->name, verb->name, *verb->operands ? " " : "", verb->operands);
+	print_lines(verb->page ? verb->page : verb->help, 2);
 	if (synonym)
 		printf("  '%s' is a synonym.\n", synonym);
 }

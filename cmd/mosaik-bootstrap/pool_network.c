@@ -47,6 +47,13 @@ static bool has_room(const struct pool_network *network, uint64_t free_disk)
 		participant_memory_room(network->options->session) >= MEMORY_NEEDED;
 }
 
+bool pool_network_lacks_memory(const struct pool_network *network)
+{
+	const struct memory_totals memory = node_memory_totals(node_of(network));
+
+	return memory.used > memory.budget - memory.budget / 10;
+}
+
 static bool is_tight(const struct pool_network *network, const struct statvfs *disk)
 {
 	const struct memory_totals memory = node_memory_totals(node_of(network));
@@ -225,6 +232,36 @@ void pool_network_look(struct pool_network *network, const struct group *registr
 		.wall = runtime_wall(network->options->session->runtime)};
 }
 
+static void add_host(struct pool_served *served, const struct id *peer, const char *name)
+{
+	for (size_t i = 0; i < served->hosts && i < POOL_HOSTS_MAX; i++)
+		if (id_equal(&served->host[i].peer, peer))
+			return;
+	if (served->hosts++ >= POOL_HOSTS_MAX)
+		return;
+	struct pool_host *host = &served->host[served->hosts - 1];
+
+	host->peer = *peer;
+	snprintf(host->name, sizeof host->name, "%s", name);
+	if (name[0] == '\0')
+		id_format_short(peer, host->name);
+}
+
+/* A group forgets a standby that is down, but that daemon returns with its serve line and its copy. */
+static void add_absent_hosts(const struct pool_network *network, const struct id *group, struct pool_served *served)
+{
+	const struct id_table *known = &node_known_stores(node_of(network))->stores;
+	const struct seen_store *store = id_table_get(known, group);
+
+	for (size_t i = 0; store && i < known->count; i++) {
+		const struct seen_store *daemon = known->slot[i].value;
+
+		if (daemon->kind == KNOWN_DAEMON && daemon->fate != FATE_PRESENT && daemon->fate != FATE_DISMISSED &&
+			known_stores_was_listed_by(store, &known->slot[i].key))
+			add_host(served, &known->slot[i].key, daemon->host);
+	}
+}
+
 /* While an earlier store with this id is still announced as destroyed, the adopted one would count as that store. */
 void pool_network_find_served(const struct pool_network *network, const struct pool_spec *spec, struct pool_served *out)
 {
@@ -247,17 +284,10 @@ void pool_network_find_served(const struct pool_network *network, const struct p
 
 	out->state = SERVED_SOUNDLY;
 	out->created = lineage_id_created(&history);
-	for (size_t n = 0; group_member_at(group, n, &member); n++) {
-		if ((!member.voter && member.preference == PREFER_OBSERVER) || out->hosts++ >= POOL_HOSTS_MAX)
-			continue;
-		struct pool_host *host = &out->host[out->hosts - 1];
-
-		host->peer = member.member.peer;
-		if (member.host[0])
-			memcpy(host->name, member.host, sizeof host->name);
-		else
-			id_format_short(&host->peer, host->name);
-	}
+	for (size_t n = 0; group_member_at(group, n, &member); n++)
+		if (member.voter || member.preference != PREFER_OBSERVER)
+			add_host(out, &member.member.peer, member.host);
+	add_absent_hosts(network, group_id(group), out);
 }
 
 bool pool_network_has_changed(struct pool_network *network, const struct group *registry)

@@ -21,6 +21,7 @@ struct pool_network {
 
 /* Publishes the note if it has changed. standing: STANDING_OPEN becomes FULL or TIGHT without room. Reads files. */
 void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing);
+bool pool_network_lacks_memory(const struct pool_network *network); /* the stores fill nine tenths of the budget */
 void pool_network_announce_gone(struct pool_network *network, const struct id *id); /* a destroyed store or a replaced daemon */
 /*
  * Announces each destroyed store that the node still expects, as after a restart that has lost the dismissal. Withdraws the id

@@ -61,12 +61,32 @@ static void update_replica(void *self, void *replica, const struct pool_placemen
 				(record->host[own].state == POOL_HOST_JOINING || record->host[own].state == POOL_HOST_LEAVING));
 }
 
+/* The retention is part of a stream's state, so that of a line does not matter. */
+static void warn_of_other_options(const struct pool_service *pool, const struct pool_spec *adopted)
+{
+	const struct served_store *store = stores_find_served(pool->options.stores, adopted->kind, adopted->name);
+
+	if (!store)
+		return;
+	struct pool_spec own = placed_line_spec(&stores_host(store)->line);
+
+	own.keep_bytes = adopted->keep_bytes;
+	own.keep_age = adopted->keep_age;
+	const char *option = pool_spec_difference(&own, adopted);
+
+	if (option)
+		warn("%s '%s' was adopted with the --%s of another host's serve line, which applies here after a restart",
+			adopted->kind, adopted->name, option);
+}
+
 static void *open_replica(void *self, const struct pool_placement *placement)
 {
 	struct pool_service *pool = self;
 	struct store_line line = placed_line_new(&placement->record);
 
 	line.join_only = !placement->is_founder;
+	if (placement->record.is_adopted)
+		warn_of_other_options(pool, &placement->record.spec);
 	struct served_store *store = stores_add(pool->options.stores, pool->now, &line);
 
 	update_replica(pool, store, placement);
@@ -519,7 +539,8 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 	const struct agent_view view = {.registry = group ? registry_of(group_state(group)) : NULL,
 		.leads = group && group_leads(group),
 		.repair_after = pool->options.repair_after,
-		.wall = runtime_wall(pool->options.session->runtime)};
+		.wall = runtime_wall(pool->options.session->runtime),
+		.lacks_memory = pool->agent.incoming > 0 && pool_network_lacks_memory(&pool->network)};
 
 	if (!view.leads) {
 		pool->review_at = MSEC_NEVER;

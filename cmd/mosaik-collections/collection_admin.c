@@ -26,10 +26,17 @@ int collection_create_run(const struct collection_invocation *invocation)
 	return placed_line_create(&settings->common, line, &settings->placement);
 }
 
+static struct pool_spec placed_store(const struct collection_invocation *invocation)
+{
+	const struct store_identity identity = collection_repair(invocation).store;
+
+	return placed_line_select(&identity);
+}
+
 int collection_destroy_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	const struct access_target store = {collection_kind_name(invocation->kind), invocation->store};
+	const struct pool_spec store = placed_store(invocation);
 
 	return placement_destroy(&settings->common, &store, settings->id, settings->placement.force);
 }
@@ -37,14 +44,14 @@ int collection_destroy_run(const struct collection_invocation *invocation)
 int collection_scale_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	const struct access_target store = {collection_kind_name(invocation->kind), invocation->store};
+	const struct pool_spec store = placed_store(invocation);
 
 	return placement_scale(&settings->common, &store, settings->id, settings->placement.replicas);
 }
 
 int collection_adopt_run(const struct collection_invocation *invocation)
 {
-	const struct access_target store = {collection_kind_name(invocation->kind), invocation->store};
+	const struct pool_spec store = placed_store(invocation);
 
 	return placement_adopt(&invocation->settings->common, &store);
 }

@@ -142,7 +142,7 @@ static const struct group_row subcommands[] = {
 		.page = "Delete this host's copy of a group that it no longer serves."},
 		drop_run, GROUP_ALONE, false},
 	{{"recover", "GROUP|--locks", "continue from one member after quorum loss",
-		.options = "data from-survivors new-key lan sm-id require-ticket grace locks",
+		.options = "data from-survivors new-key lan sm-id require-ticket grace locks pool",
 		.page = "Recover from a permanent loss of quorum: start a new history from the data of\n"
 			"one stopped member. Commands that this member lacks are lost."},
 		recover_run, GROUP_AND_MORE, false},

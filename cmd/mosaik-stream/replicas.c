@@ -26,25 +26,32 @@ int replicas_create(const struct stream_invocation *invocation)
 	return placed_line_create(&settings->common, line, &settings->placement);
 }
 
+static struct pool_spec placed_stream(const struct stream_invocation *invocation)
+{
+	return placed_line_select(&(struct store_identity){.kind = STREAM_KIND, .name = invocation->name});
+}
+
 int replicas_scale(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;
+	const struct pool_spec stream = placed_stream(invocation);
 
-	return placement_scale(&settings->common, &(struct access_target){STREAM_KIND, invocation->name}, settings->id,
-		settings->placement.replicas);
+	return placement_scale(&settings->common, &stream, settings->id, settings->placement.replicas);
 }
 
 int replicas_adopt(const struct stream_invocation *invocation)
 {
-	return placement_adopt(&invocation->settings->common, &(struct access_target){STREAM_KIND, invocation->name});
+	const struct pool_spec stream = placed_stream(invocation);
+
+	return placement_adopt(&invocation->settings->common, &stream);
 }
 
 int replicas_destroy(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;
+	const struct pool_spec stream = placed_stream(invocation);
 
-	return placement_destroy(&settings->common, &(struct access_target){STREAM_KIND, invocation->name}, settings->id,
-		settings->placement.force);
+	return placement_destroy(&settings->common, &stream, settings->id, settings->placement.force);
 }
 
 int replicas_serve(const struct stream_invocation *invocation)

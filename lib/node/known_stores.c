@@ -188,6 +188,13 @@ static bool has_listed(struct id *filter, const struct id *peer, bool adds)
 	return was_there;
 }
 
+bool known_stores_was_listed_by(const struct seen_store *store, const struct id *peer)
+{
+	struct id filter = store->listers;
+
+	return has_listed(&filter, peer, false);
+}
+
 static bool is_missing(const struct seen_store *store)
 {
 	return (store->fate == FATE_VANISHED || store->fate == FATE_REPLACED) && store->is_durable;

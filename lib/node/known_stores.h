@@ -93,6 +93,7 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 msec known_stores_deadline(const struct known_stores *known, const struct catalog *catalog);
 /* Returns the msec since a node last listed it. */
 msec known_stores_age(const struct seen_store *store, msec wall);
+bool known_stores_was_listed_by(const struct seen_store *store, const struct id *peer); /* rarely, also if it was not */
 bool known_stores_is_expected(const struct seen_store *store); /* it is a named store, and was not dismissed */
 /* Has no effect if the entry was listed after `seen`, which is the `update` of a version. It ends when that happens. */
 void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen);

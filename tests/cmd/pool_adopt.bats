@@ -64,7 +64,6 @@ served_map() {
 	run ! --separate-stderr mosaik node drain --data h1
 	[[ $stderr = *"map 'conf' cannot move while a host has a serve line"* ]]
 	reload h3
-	mosaik map scale conf --replicas 3
 	eventually mosaik node drain --data h1
 	eventually has_copies 3
 	[ "$(mosaik map get conf k)" = 1 ]
@@ -85,7 +84,7 @@ served_map() {
 	served_map
 	mosaik map adopt conf
 	remove_lines
-	mosaik map scale conf --replicas 3
+	mosaik node rebalance
 	mosaik map serve conf -T str:u64 --reader -q 2>reader.err 3>&- &
 	reader=$!
 	has_reader() { [ "$(mosaik map members conf | wc -l)" = 4 ]; }
@@ -121,6 +120,7 @@ served_map() {
 	chmod 600 store.key
 	served "set secret -k $PWD/store.key"
 	run -65 mosaik set adopt secret
+	run -64 mosaik set adopt secret -k store.key
 	run -1 mosaik map adopt missing
 	reload h3 'serve cell lone --expect 1'
 	ready mosaik-bootstrap -q --name outside --data outside --serve 'cell lone --expect 1' >/dev/null
@@ -130,4 +130,31 @@ served_map() {
 	run -75 --separate-stderr mosaik cell adopt lone -w "$(scaled 3)"
 	[[ $stderr = *'not in the pool: outside' ]]
 	has_copies 0
+}
+
+@test "adopt, scale and destroy act only on a store with the types of -T" {
+	served_map
+	run -1 mosaik map adopt conf -T str:str
+	mosaik map adopt conf -T str:u64
+	remove_lines
+	run -65 mosaik map adopt conf -T str:str
+	run -65 mosaik map scale conf -T str:str --replicas 1
+	run -65 mosaik map destroy conf -T str:str --force
+	has_copies 3
+	mosaik map destroy conf -T str:u64 --force
+}
+
+@test "adopt waits for a standby that is down, and its daemon warns of other options" {
+	served_map
+	configure h4 'serve map conf -T str:u64 --quota 1M'
+	start h4 --config h4.conf
+	has_four() { [ "$(mosaik map members conf | wc -l)" = 4 ] && has_column conf up 4; }
+	eventually has_four
+	stop h4
+	run -75 --separate-stderr mosaik map adopt conf -w "$(scaled 3)"
+	[[ $stderr = *'not in the pool: h4' ]]
+	start h4 --config h4.conf
+	mosaik map adopt conf
+	has_copies 4
+	grep 'was adopted with the --quota of another' h?.err
 }

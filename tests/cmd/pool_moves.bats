@@ -150,3 +150,40 @@ is_intact() {
 		mosaik map put "m$n" k v --no-local -p "$(cat "h$((1 + n % 4)).address")"
 	done
 }
+
+@test "a target whose memory budget the copy fills is exchanged" {
+	three --memory-limit 1G
+	mosaik map create large
+	seq -f "key%.0f"$'\t'"$(printf '%020000d' 0)" 2900 | mosaik map load large
+	start h4 --expect 3 --memory-limit 128M
+	eventually has_members 4
+	run ! mosaik node drain --data h1 -W 2
+	eventually hosts_are large 'h1 h2 h3 h4'
+	start h5 --expect 3 --memory-limit 1G
+	eventually hosts_are large 'h2 h3 h5'
+	eventually mosaik map put large more value
+}
+
+@test "the registry is recovered alone, so that a sound store needs no recovery" {
+	three
+	mosaik map create conf
+	mosaik map put conf k v
+	for host in h4 h5; do start "$host" --expect 3; done
+	eventually has_voter_set 5 mosaik group status --pool
+	for host in h3 h4 h5; do crash "$host"; done
+	stop h1
+	mosaik group recover --pool --data h1 --from-survivors
+	start h1 --expect 3
+	start h6 --expect 3
+	resolve() {
+		local old
+		old=$(mosaik group status --pool | sed -n 's/^conflict.\([0-9a-f]*\):.*no leader.*/\1/p')
+		[ -z "$old" ] || mosaik group resolve --pool --discard "$old"
+		has_members 3
+	}
+	eventually resolve
+	eventually mosaik node remove h3
+	eventually hosts_are conf 'h1 h2 h6'
+	[ "$(mosaik map get conf k)" = v ]
+	run -1 grep 'mosaik-pool' h?.err
+}

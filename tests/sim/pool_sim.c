@@ -423,7 +423,7 @@ static void run_host(struct sim_pool_host *host)
 	struct pool_sim *sim = host->sim;
 	struct buffer result = {0};
 	const struct agent_view view = {registry_of(&host->registry), host == sim->host, POOL_SIM_REPAIR_AFTER,
-		WALL_AHEAD + sim->now};
+		WALL_AHEAD + sim->now, host->is_disk_full};
 
 	(void)catch_up(host, rng_below(&sim->rng, 4), &result);
 	buffer_fini(&result);

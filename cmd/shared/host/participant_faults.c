@@ -188,12 +188,15 @@ static void report_conflict(struct participant *participant)
 		warn("%s '%s' no longer sees a conflicting history", options->kind, options->name);
 	participant->history.has_conflict = count > 1;
 	history_text(&history[0], ours);
+	bool is_registry = strcmp(options->kind, REGISTRY_KIND) == 0;
+
 	for (size_t i = 1; i < count; i++) {
 		history_text(&history[i], other);
 		report("conflict", NULL,
 			"%s '%s' has conflicting histories, and both keep their data: this member's (%s) and another (%s); "
 			"end the conflict with: mosaik-%s resolve %s --discard HISTORY",
-			options->kind, options->name, ours, other, options->kind, options->name);
+			options->kind, options->name, ours, other, is_registry ? "group" : options->kind,
+			is_registry ? "--pool" : options->name);
 	}
 	id_format_short(&history[0].lineage, id);
 	snprintf(ours, sizeof ours, "has conflicting histories; this member is in %s", id);

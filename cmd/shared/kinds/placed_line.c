@@ -52,6 +52,19 @@ struct pool_spec placed_line_spec(const struct store_line *line)
 	return spec;
 }
 
+struct pool_spec placed_line_select(const struct store_identity *identity)
+{
+	if (identity->key_path)
+		usage_error("a placed store has no key file (-k, MOSAIK_GROUP_KEY), so this one cannot be meant");
+	struct store_line line = store_line_new(identity);
+	struct pool_spec spec = placed_line_spec(&line);
+
+	if (!identity->types)
+		spec.types[0] = '\0';
+	store_line_fini(&line);
+	return spec;
+}
+
 static struct pool_spec spec_of(const struct store_line *line, const struct placement_settings *settings)
 {
 	struct pool_spec spec = placed_line_spec(line);

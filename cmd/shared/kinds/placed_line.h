@@ -9,6 +9,8 @@ struct placement_settings;
 
 struct store_line placed_line_new(const struct pool_record *record); /* it only joins; the caller calls store_line_fini */
 struct pool_spec placed_line_spec(const struct store_line *line); /* without replicas and tag */
+/* What `destroy`, `scale` and `adopt` look for. A key file exits with status 64. */
+struct pool_spec placed_line_select(const struct store_identity *identity);
 /* `create`. Takes the line, which has the options that define the store. Returns the exit status, or exits. */
 int placed_line_create(const struct common *common, struct store_line line, const struct placement_settings *settings);
 /* For a reader: sets the generation of the placed store of its name, from the catalog or from `data` (may be NULL). */

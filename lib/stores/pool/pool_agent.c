@@ -359,6 +359,7 @@ static void step_store(struct agent_pass *pass, const struct pool_record *record
 			tombstones_have(&agent->doomed, any->generation),
 		.copy = number_table_get(&agent->moved, any->generation) ? STEP_MOVED_COPY : STEP_NO_COPY,
 		.predecessor = record ? find_predecessor(pass, record) : POOL_HOSTS_MAX,
+		.lacks_memory = pass->view->lacks_memory,
 		.time = tombstones_next_time(&agent->memory.tombstones, pass->view->wall)};
 	struct pool_record next;
 
@@ -371,7 +372,7 @@ static void step_store(struct agent_pass *pass, const struct pool_record *record
 		input.status = agent->ops->inspect(agent->driver, copy->replica);
 		watch_move(pass, copy, &input);
 	}
-	if (input.status.is_too_large) {
+	if (input.status.is_too_large || (input.lacks_memory && record && is_move_target(agent, record))) {
 		agent->too_large++;
 		agent->tight_until = pass->now + POOL_TIGHT_FOR;
 	}

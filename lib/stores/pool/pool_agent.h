@@ -106,7 +106,7 @@ struct pool_agent {
 	msec due, turned_at;
 	size_t records; /* at the last turn */
 	size_t incoming; /* copies that are being moved here */
-	size_t too_large; /* copies; see struct replica_status */
+	size_t too_large; /* copies that are, or that came by a move and fill the memory */
 	msec tight_until; /* it has had such a copy, so further moves to it would probably fail too */
 	size_t unsettled; /* live stores of our host name that we have yet to take over or open */
 	struct pool_fault_tally fault[POOL_FAULTS];
@@ -130,6 +130,7 @@ struct agent_view {
 	bool leads; /* the registry */
 	msec repair_after; /* a span */
 	msec wall;
+	bool lacks_memory; /* see struct step_input */
 };
 
 void pool_agent_turn(struct pool_agent *agent, msec now, const struct agent_view *view);

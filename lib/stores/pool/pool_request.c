@@ -1,6 +1,8 @@
 /* pool_request.c - see pool_request.h. */
 #include "stores/pool/pool_request.h"
 
+#include <string.h>
+
 #include "core/wire/cbor.h"
 #include "stores/pool/pool_adoption.h"
 #include "stores/pool/pool_moves.h"
@@ -85,6 +87,19 @@ static void find_records(const struct registry *registry, const struct pool_spec
 	}
 }
 
+/* Keeps the records with the types of the request, if it has any. Returns false, and changes nothing, if none has them. */
+static bool select_types(const struct pool_spec *spec, struct pool_answer *found)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < found->records; i++)
+		if (spec->types[0] == '\0' || strcmp(spec->types, found->record[i].spec.types) == 0)
+			found->record[kept++] = found->record[i];
+	if (kept > 0)
+		found->records = kept;
+	return kept > 0;
+}
+
 static enum pool_verdict judge_existing(const struct pool_spec *spec, const struct pool_answer *found)
 {
 	const struct pool_record *record = &found->record[0];
@@ -131,6 +146,8 @@ static enum pool_verdict decide_adoption(const struct registry *registry, const 
 	struct pool_served served = {0};
 
 	find_records(registry, spec, 0, answer);
+	if (answer->records > 0 && !select_types(spec, answer))
+		return POOL_DIFFERS;
 	if (answer->records > 0) {
 		enum pool_verdict verdict = judge_existing(&answer->record[0].spec, answer);
 
@@ -138,6 +155,8 @@ static enum pool_verdict decide_adoption(const struct registry *registry, const 
 												       : verdict;
 	}
 	registry->planner->find_served(registry->planner->self, spec, &served);
+	if (spec->types[0] != '\0' && strcmp(spec->types, served.spec.types) != 0)
+		served.state = SERVED_ELSEWHERE;
 	if (served.state == SERVED_ELSEWHERE && view->name_use == NAME_IS_PLACED)
 		return POOL_AWAITS_RECORD;
 	enum pool_verdict verdict = pool_adoption_plan(registry, view, &served, &answer->record[0]);
@@ -174,7 +193,9 @@ static enum pool_verdict decide_change(const struct registry *registry, const st
 
 	if (request->generation == 0) {
 		find_records(registry, &request->spec, 0, answer);
-		return answer->records > 0 ? POOL_FOUND : judge_absent(view, POOL_NOT_FOUND);
+		if (answer->records == 0)
+			return judge_absent(view, POOL_NOT_FOUND);
+		return select_types(&request->spec, answer) ? POOL_FOUND : POOL_DIFFERS;
 	}
 	if (tombstones_have(&registry->tombstones, request->generation))
 		return request->verb == POOL_SCALE ? POOL_NOT_FOUND : POOL_DONE;
@@ -185,7 +206,9 @@ static enum pool_verdict decide_change(const struct registry *registry, const st
 	answer->record[answer->records++] = record;
 	if (record.phase == POOL_DESTROYING)
 		return POOL_AWAITS_DELETION;
-	if (pool_record_has_line(&record, LINE_IGNORED))
+	if (pool_record_has_line(&record, LINE_IGNORED) &&
+		(request->verb != POOL_SCALE || pool_record_count_staying(&record) != request->spec.replicas ||
+			record.spec.replicas != request->spec.replicas))
 		return POOL_AWAITS_LINES;
 	if (request->verb == POOL_SCALE)
 		return decide_scale(registry, request->spec.replicas, answer, changes);

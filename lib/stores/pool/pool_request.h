@@ -16,13 +16,13 @@
 
 enum pool_verb {
 	POOL_CREATE = 1, /* spec */
-	POOL_DESTROY, /* the kind and name of the spec; generation: 0 only finds the records of that name */
+	POOL_DESTROY, /* the kind, name and any types of the spec; generation: 0 only finds the records of that name */
 	POOL_DESTROY_FORCED, /* likewise */
 	POOL_REMOVE_HOST, /* peer */
 	POOL_LIST, /* generation: the lowest one to list */
 	POOL_SCALE, /* like POOL_DESTROY, with the replicas of the spec */
 	POOL_REBALANCE,
-	POOL_ADOPT /* the kind and name of the spec */
+	POOL_ADOPT /* the kind, name and any types of the spec */
 };
 
 struct pool_request {

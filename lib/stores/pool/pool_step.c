@@ -56,6 +56,18 @@ static bool has_successors(const struct step_input *input)
 	return sound >= input->record->spec.replicas;
 }
 
+/* Two replicas that leave at once would pass a vote to each other forever, so they take turns. */
+static bool awaits_turn(const struct step_input *input)
+{
+	const struct pool_record *record = input->record;
+
+	for (size_t i = 0; i < pool_record_find(record, &input->self->peer); i++)
+		if (record->host[i].state == POOL_HOST_LEAVING && record->host[i].line == LINE_NONE &&
+			input->member[i] >= MEMBER_IS_IMPAIRED)
+			return true;
+	return false;
+}
+
 /* waiting: the action while the other hosts are not ready. */
 static enum pool_action step_departing(const struct step_input *input, enum pool_action waiting)
 {
@@ -65,6 +77,8 @@ static enum pool_action step_departing(const struct step_input *input, enum pool
 		return input->status.departure == DEPARTURE_DONE ? ACTION_DELETE_MOVED : ACTION_HAND_OVER;
 	if (input->status.has_line) /* it would serve the store again */
 		return ACTION_REPORT;
+	if (awaits_turn(input))
+		return ACTION_KEEP;
 	return has_successors(input) ? ACTION_HAND_OVER : waiting;
 }
 
@@ -140,7 +154,7 @@ enum pool_action pool_step(const struct step_input *input, struct pool_record *n
 	}
 	if (next->host[own].state == POOL_HOST_LEAVING)
 		return step_departing(input, ACTION_KEEP);
-	if (next->host[own].state == POOL_HOST_JOINING ? input->status.is_complete
+	if (next->host[own].state == POOL_HOST_JOINING ? input->status.is_complete && !input->lacks_memory
 						       : next->host[own].state != POOL_HOST_LISTED) { /* it has returned */
 		next->host[own].state = POOL_HOST_LISTED;
 		return ACTION_WRITE;

@@ -47,6 +47,7 @@ struct step_input {
 	enum pool_membership member[POOL_HOSTS_MAX]; /* only set if the record is moving, or omits this daemon */
 	struct pool_voters voters; /* STEP_DELETED_COPY: when it was closed */
 	size_t predecessor; /* a host of the record that has our name and another key, and is gone; POOL_HOSTS_MAX: none */
+	bool lacks_memory; /* the daemon does, so its replicas would make their stores refuse writes */
 	msec time; /* for a new phase; see tombstones_next_time */
 };
 

@@ -16,8 +16,8 @@ enum stream_query_kind {
 	/* number: the index of an item. Answer: some items from there on, or nothing. Needs a snapshot read. */
 	STREAM_QUERY_ITEMS,
 	/*
-	 * number: an age in msec. id: starts with a date that replaces it, or is zero; version 0.6 ignores that. Answer, as a CBOR
-	 * number: the first offset of that age, or an earlier one.
+	 * number: an age in msec. id: starts with a date that replaces it, or is zero; version 0.6 ignores that.
+	 * Answer, as a CBOR number: the first offset of that age, or an earlier one.
 	 */
 	STREAM_QUERY_OFFSET_AT,
 	/*

@@ -13,7 +13,7 @@ const struct stream_settings settings_defaults = {.common = COMMON_DEFAULTS(TIME
 static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL,
-		"size, age, both or all; deletes even unread records"},
+		"size, age, both or all; deletes even unread records\n(serve requires it)"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new stream with N replicas"},
 	{0, "replicas", OPTION_POSITIVE, FIELD(placement.replicas, uint64_t), "N", NULL, "place 1, 3 or 5 replicas"},
 	{0, "on", OPTION_TEXT, FIELD(placement.tag, const char *), "TAG", NULL, "use only hosts with this tag"},

@@ -50,6 +50,7 @@ spool() {
 @test "a reversed operator stays a part of the value, and a pattern selects that value without a warning" {
 	local value
 	replica
+	# shellcheck disable=SC2088  # a literal tilde
 	for value in '>500' '<5' '~/api'; do
 		mosaik-produce --replicated s -m "{\"n\":0,\"v\":\"$value\"}"
 		peek --where "v=$value"
@@ -141,4 +142,16 @@ spool() {
 	[ "$(mosaik-consume --as g -c 1 --where 'n>10' r | numbers)" = 11 ]
 	mosaik-backup restore saved s --into s2
 	[ "$(mosaik-consume --as g -c 1 --where 'n>1' s2 | numbers)" = 10 ]
+}
+
+@test "a spool repeats a failed write of its filters" {
+	mosaik-produce --data d --enqueue s <<<"$RECORDS"
+	spool
+	peek
+	journal=$(dirname d/*/places)
+	mkdir "$journal/filters.new"
+	[ "$(member -c 1 --from begin --where 'level!=debug' s | numbers)" = 2 ]
+	rmdir "$journal/filters.new"
+	stop "$producer"
+	grep -q debug "$journal/filters"
 }

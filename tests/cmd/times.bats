@@ -120,3 +120,20 @@ reads_ranges() { # OPTION...
 	"${shifted[@]}" mosaik-stream trim s "$(after 0)"
 	reads '1 2 3' --from begin --to end
 }
+
+@test "a time selects the same offset right after a restore" {
+	shift_days 0
+	replica
+	for n in {0..199}; do # the replicated state has one date for many of these batches
+		mosaik-produce --replicated -w "$(scaled 60)" s -m "$n"
+		((n < 100 || n > 104)) || times[n]=@$(date +%s.%3N)
+	done
+	counts() { for time in "${times[@]}"; do mosaik-consume --from begin --to "$time" s | wc -l; done; }
+	counts >before
+	mosaik-backup save saved
+	stop "$pid"
+	mv d old
+	replica
+	mosaik-backup restore saved s -w "$(scaled 60)"
+	counts | cmp - before
+}

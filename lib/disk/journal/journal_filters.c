@@ -21,13 +21,27 @@ static void copy_content(void *self)
 
 static void store(void *self)
 {
-	const struct journal_filters *filters = self;
+	struct journal_filters *filters = self;
 	const struct file_replacement file = {NAME, NAME ".new", 0600, true, .content = buffer_bytes(&filters->storing)};
 
-	if (file.content.size > 0)
-		(void)file_replace_at(filters->journal->directory, &file);
-	else
+	filters->result = file.content.size > 0 ? file_replace_at(filters->journal->directory, &file) : 0;
+	if (file.content.size == 0)
 		(void)unlinkat(filters->journal->directory, NAME, 0);
+}
+
+static void take_result(void *self)
+{
+	struct journal_filters *filters = self;
+
+	filters->error = filters->result;
+}
+
+static void request(struct journal_filters *filters)
+{
+	static const struct journal_aux_ops ops = {AUX_BEFORE_LATER_WRITES, copy_content, store, take_result};
+
+	filters->error = 0;
+	journal_aux_request(filters->journal, &ops, filters);
 }
 
 struct journal_filters journal_filters_open(struct journal *journal)
@@ -44,13 +58,17 @@ struct journal_filters journal_filters_open(struct journal *journal)
 
 void journal_filters_put(struct journal_filters *filters, struct bytes content)
 {
-	static const struct journal_aux_ops ops = {AUX_BEFORE_LATER_WRITES, .prepare = copy_content, .run = store};
-
-	if (bytes_equal(content, buffer_bytes(&filters->content)))
+	if (filters->error == 0 && bytes_equal(content, buffer_bytes(&filters->content)))
 		return;
 	buffer_clear(&filters->content);
 	buffer_append(&filters->content, content);
-	journal_aux_request(filters->journal, &ops, filters);
+	request(filters);
+}
+
+void journal_filters_retry(struct journal_filters *filters)
+{
+	if (filters->error != 0)
+		request(filters);
 }
 
 void journal_filters_fini(struct journal_filters *filters)

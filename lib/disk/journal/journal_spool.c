@@ -191,6 +191,7 @@ static bool next_command(void *self, struct group_change *out)
 
 static struct spool_journal_end close_files(void *self)
 {
+	journal_filters_retry(&((struct journal_spool *)self)->filters);
 	struct journal_closed closed = journal_close(journal_of(self));
 	int error = closed.error == ENOSPC || closed.error == EDQUOT ? 0 : closed.error;
 

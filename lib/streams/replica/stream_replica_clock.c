@@ -135,11 +135,14 @@ static uint64_t skip_older_backlog(const struct stream_replica *replica, uint64_
 		struct bytes page = blob_bytes(next->page);
 		struct stream_batch batch;
 
-		if (!stream_batch_next(&page, &batch) ||
-			!retention_clock_is_older(&replica->clock,
-				(struct dated_records){offset, next->range.end, batch.written}, limit))
+		/* The page of a restore has several batches. */
+		while (stream_batch_next(&page, &batch) &&
+			(batch.first + batch.count <= offset ||
+				retention_clock_is_older(&replica->clock,
+					(struct dated_records){batch.first, batch.first + batch.count, batch.written}, limit)))
+			offset = u64_max(offset, batch.first + batch.count);
+		if (offset < next->range.end)
 			break;
-		offset = next->range.end;
 	}
 	return offset;
 }

@@ -713,12 +713,27 @@ static void decode_parted(struct cbor *in, struct stream_message *message)
 	message->stopped = message->kind == STREAM_PARTED && cbor_bool(in);
 }
 
+/* The messages that have at most one field, which is a number. */
+static void decode_short(struct cbor *in, struct stream_message *message)
+{
+	if (message->kind == STREAM_DATE)
+		message->date = (msec)cbor_uint_up_to(in, INT64_MAX / 2);
+	else if (message->kind == STREAM_TAKEN || message->kind == STREAM_STARTED)
+		message->sequence = cbor_uint(in);
+}
+
 static void decode_fields(struct cbor *in, struct stream_message *message)
 {
 	switch (message->kind) {
 	case STREAM_TAKEN:
 	case STREAM_STARTED:
-		message->sequence = cbor_uint(in);
+	case STREAM_DATE:
+	case STREAM_PEEK:
+	case STREAM_DESCRIBE:
+	case STREAM_SPARE:
+	case STREAM_ASK:
+	case STREAM_QUEUED:
+		decode_short(in, message);
 		break;
 	case STREAM_BATCH:
 	case STREAM_COMPRESSED:
@@ -740,18 +755,9 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_OTHERS:
 		decode_others(in, message);
 		break;
-	case STREAM_PEEK:
-	case STREAM_DESCRIBE:
-	case STREAM_SPARE:
-	case STREAM_ASK:
-	case STREAM_QUEUED:
-		break;
 	case STREAM_STATUS:
 	case STREAM_SINCE:
 		decode_since(in, message);
-		break;
-	case STREAM_DATE:
-		message->date = (msec)cbor_uint_up_to(in, INT64_MAX / 2);
 		break;
 	case STREAM_NEXT:
 		decode_next(in, message);

@@ -159,6 +159,32 @@ static enum error check_capability(struct producer *producer, const struct strea
 	return ERROR_NOT_ALLOWED;
 }
 
+/* Returns false unless the message may precede the request now. */
+static bool take_preamble(struct stream_link *link, msec now, const struct stream_message *message)
+{
+	struct wish *wish = &link->wish;
+
+	if (message->kind == STREAM_SINCE && wish->from.kind == ORIGIN_USUAL)
+		wish->from = message->from;
+	else if (message->kind == STREAM_DATE && wish->from.kind == ORIGIN_AGE && wish->date == 0)
+		wish->date = message->date;
+	else if (message->kind == STREAM_INTRO && !wish->has_intro)
+		take_intro(wish, now, &message->intro);
+	else if (message->kind == STREAM_DESCRIBE && wish->has_intro && !link->wants_about)
+		link->wants_about = true;
+	else if (message->kind == STREAM_SPARE && wish->has_intro && !wish->spares_spool)
+		wish->spares_spool = true;
+	else if (message->kind == STREAM_GROW && wish->has_intro)
+		wish->room_max = message->room;
+	else if (message->kind == STREAM_MODE && wish->has_intro)
+		wish->mode = message->mode;
+	else if (message->kind == STREAM_PEEK && wish->has_intro && !wish->peeks)
+		wish->peeks = true;
+	else
+		return false;
+	return true;
+}
+
 static enum error receive_from_guest(struct streams *streams, msec now, struct stream_link *link,
 	const struct stream_message *message, struct outbox *out)
 {
@@ -173,38 +199,8 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 	wish.answers = message->answers;
 	if (link->seeks != NULL || link->is_held)
 		return ERROR_MALFORMED;
-	if (message->kind == STREAM_SINCE && link->wish.from.kind == ORIGIN_USUAL) {
-		link->wish.from = message->from;
+	if (take_preamble(link, now, message))
 		return OK;
-	}
-	if (message->kind == STREAM_DATE && link->wish.from.kind == ORIGIN_AGE && link->wish.date == 0) {
-		link->wish.date = message->date;
-		return OK;
-	}
-	if (message->kind == STREAM_INTRO && !link->wish.has_intro) {
-		take_intro(&link->wish, now, &message->intro);
-		return OK;
-	}
-	if (message->kind == STREAM_DESCRIBE && wish.has_intro && !link->wants_about) {
-		link->wants_about = true;
-		return OK;
-	}
-	if (message->kind == STREAM_SPARE && wish.has_intro && !wish.spares_spool) {
-		link->wish.spares_spool = true;
-		return OK;
-	}
-	if (message->kind == STREAM_GROW && wish.has_intro) {
-		link->wish.room_max = message->room;
-		return OK;
-	}
-	if (message->kind == STREAM_MODE && wish.has_intro) {
-		link->wish.mode = message->mode;
-		return OK;
-	}
-	if (message->kind == STREAM_PEEK && wish.has_intro && !wish.peeks) {
-		link->wish.peeks = true;
-		return OK;
-	}
 	if (wish.peeks && message->kind != STREAM_ATTACH)
 		return ERROR_MALFORMED;
 	if (message->kind == STREAM_OTHERS) {

@@ -50,9 +50,15 @@ static void look(void *self, const struct pool_spec *spec, enum pool_purpose pur
 	*out = (struct pool_view){.candidate = &host, .count = 1, .random = 1};
 }
 
+static void find_served(void *self, const struct pool_spec *spec, struct pool_served *out)
+{
+	(void)self;
+	*out = (struct pool_served){.state = SERVED_SOUNDLY, .spec = *spec, .hosts = 1, .host = {{.peer = {{1}}, .name = "a"}}};
+}
+
 static void check_registry(struct bytes input)
 {
-	static const struct pool_planner planner = {look, NULL};
+	static const struct pool_planner planner = {look, NULL, find_served};
 	struct pool_answer *answer = memory_new(sizeof *answer);
 	struct buffer result = {0}, encoded = {0};
 	struct state state = registry_new();

@@ -4,6 +4,7 @@
 #include "io/os/allocator.h"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
@@ -11,19 +12,19 @@
 #include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "io/os/file.h"
 #include "io/os/memory_limit.h"
+#include "io/os/thread_pool.h"
+#include "io/os/turns.h"
 
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
 #define IDLE_SHARE 4 /* a process with many stores is never quiet, so this fraction of its peak, twice in a row, is idle too */
 #define WORK_MIN 50 /* msec of CPU time between two trims */
 #define STEP_TIME 5 /* msec of CPU time */
 #define STEP_FREES 512 /* blocks */
-#define SPARSE_PATIENCE UINT64_C(500000000) /* nanoseconds */
 
 /* In bytes. */
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
@@ -35,12 +36,6 @@
 #define SMALL_LIMIT (UINT64_C(1) << 30)
 #define GROWTH_MAX (UINT64_C(2) << 20) /* of the resident size in one msec */
 
-static struct sparse_turns {
-	uv_mutex_t mutex;
-	uv_cond_t ended;
-	uint64_t overdue_at; /* of the current turn, as uv_hrtime; 0: there is none */
-} turns;
-
 static void set_mapping_threshold(int size)
 {
 #ifdef __GLIBC__
@@ -50,9 +45,24 @@ static void set_mapping_threshold(int size)
 #endif
 }
 
+/*
+ * LMDB starts a thread for each copy of a store. The default stack has 8 MiB, and glibc retains up to 40 MiB of unused stacks,
+ * all of which count against a resource limit.
+ */
+static void shrink_default_stack(void)
+{
+	pthread_attr_t defaults;
+
+	ASSERT(pthread_attr_init(&defaults) == 0);
+	if (pthread_attr_setstacksize(&defaults, THREAD_POOL_STACK) == 0)
+		(void)pthread_setattr_default_np(&defaults);
+	pthread_attr_destroy(&defaults);
+}
+
 /* 64 KiB blobs come and go at a high rate. By default, glibc would return their pages and fault them in again. */
 void allocator_tune(void)
 {
+	shrink_default_stack();
 	set_mapping_threshold(MAPPED_MIN);
 #ifdef __GLIBC__
 	mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
@@ -301,52 +311,13 @@ void allocator_watch_trim(struct allocator_watch *watch, struct allocator_trim *
 
 /* ---- sparse blocks ---- */
 
-/* Also for a forked child, which opens stores too. */
-static void reset_turns(void)
-{
-	turns.overdue_at = 0;
-	ASSERT(uv_mutex_init(&turns.mutex) == 0 && uv_cond_init(&turns.ended) == 0);
-}
-
-static void init_turns(void)
-{
-	reset_turns();
-	ASSERT(pthread_atfork(NULL, NULL, reset_turns) == 0);
-}
-
-/* Returns false while the current turn is overdue, because its thread may wait for a disk that hangs. */
-static bool take_turn(void)
-{
-	static uv_once_t once = UV_ONCE_INIT;
-	uint64_t now;
-
-	uv_once(&once, init_turns);
-	uv_mutex_lock(&turns.mutex);
-	while ((now = uv_hrtime()) < turns.overdue_at)
-		(void)uv_cond_timedwait(&turns.ended, &turns.mutex, turns.overdue_at - now);
-	bool is_free = turns.overdue_at == 0;
-
-	if (is_free)
-		turns.overdue_at = now + SPARSE_PATIENCE;
-	uv_mutex_unlock(&turns.mutex);
-	return is_free;
-}
-
-static void end_turn(void)
-{
-	uv_mutex_lock(&turns.mutex);
-	turns.overdue_at = 0;
-	uv_cond_signal(&turns.ended);
-	uv_mutex_unlock(&turns.mutex);
-}
-
 /*
  * glibc maps a block only if no free area fits it, so all such areas are held meanwhile, in a list. Threads take turns, because
  * one would otherwise free those areas just before the other allocates.
  */
 struct allocator_sparse allocator_sparse_begin(void)
 {
-	struct allocator_sparse sparse = {.is_active = allocator_can_double() && take_turn()};
+	struct allocator_sparse sparse = {.is_active = allocator_can_double() && turn_take(TURN_SPARSE)};
 	const void *heap_end = sbrk(0);
 	void **block;
 
@@ -367,5 +338,5 @@ void allocator_sparse_end(struct allocator_sparse sparse)
 		return;
 	free_blocks(&(struct allocator_trim){.blocks = sparse.held}, SIZE_MAX);
 	set_mapping_threshold(MAPPED_MIN);
-	end_turn();
+	turn_end(TURN_SPARSE);
 }

@@ -10,7 +10,8 @@
 
 #include "core/base/time.h"
 
-void allocator_tune(void); /* keeps freed pages for reuse; call it once, before any thread starts */
+/* Keeps freed pages for reuse, and gives the threads of libraries small stacks. Call it once, before any thread starts. */
+void allocator_tune(void);
 
 /* Finds the end of a burst of work, which may have left much free memory. Zero-initialise it. */
 struct allocator_load {

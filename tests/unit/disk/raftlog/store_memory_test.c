@@ -7,11 +7,13 @@
 #include <malloc.h>
 #include <pthread.h>
 #include <sched.h>
+#include <sys/resource.h>
 
 #include "core/base/memory.h"
 #include "disk/raftlog/store_file.h"
 #include "disk/raftlog/store_mapping.h"
 #include "io/os/allocator.h"
+#include "io/os/memory_left.h"
 
 #define CHUNKS 70 /* enough for the pages to be released twice while they are read */
 #define CHUNK_SIZE (64 * 1024)
@@ -323,6 +325,48 @@ static void a_store_at_rest_holds_no_pages(void **state)
 	bench_fini(&bench);
 }
 
+static uint64_t data_size(void)
+{
+	const struct rlimit ample = {UINT64_C(1) << 60, RLIM_INFINITY};
+	struct rlimit old;
+
+	assert_int_equal(getrlimit(RLIMIT_DATA, &old), 0);
+	assert_int_equal(setrlimit(RLIMIT_DATA, &ample), 0);
+	uint64_t left = memory_left(UINT64_MAX);
+
+	assert_int_equal(setrlimit(RLIMIT_DATA, &old), 0);
+	return ample.rlim_cur - left;
+}
+
+static void a_copy_of_the_file_leaves_no_large_stack(void **state)
+{
+	struct bench bench;
+	struct store_file file;
+	struct stat before, after;
+	const struct id group = group_id(), peer = id_hash(bytes_of_text("me"));
+	char path[256], directory[256];
+	const char *sanitizers = getenv("SANITIZED");
+
+	(void)state;
+	if (sanitizers != NULL && *sanitizers != '\0')
+		skip();
+	allocator_tune();
+	fill(&bench);
+	bench_close(&bench);
+	data_path(&bench, path);
+	data_path(&bench, directory);
+	assert_int_equal(stat(path, &before), 0);
+	assert_int_equal(store_file_open(dirname(directory), &file), 0);
+	uint64_t outside_heap = data_size() - mallinfo2().arena - mallinfo2().hblkhd;
+
+	assert_int_equal(store_file_compact(&file, &group, &peer), 0);
+	assert_in_range(data_size() - mallinfo2().arena - mallinfo2().hblkhd, 0, outside_heap + (1 << 20));
+	assert_int_equal(stat(path, &after), 0);
+	assert_int_not_equal(before.st_ino, after.st_ino);
+	store_file_close(&file);
+	bench_fini(&bench);
+}
+
 static void *allocate_sparse(void *blocks)
 {
 	for (size_t i = 0; i < SPARSE_BLOCKS; i++) {
@@ -366,6 +410,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_open_store_is_small_in_a_recycled_heap),
+		cmocka_unit_test(a_copy_of_the_file_leaves_no_large_stack),
 		cmocka_unit_test(a_store_at_rest_holds_no_pages),
 		cmocka_unit_test(lists_that_threads_allocate_at_once_are_not_resident),
 		cmocka_unit_test(a_store_retains_no_buffers_of_its_writes),

@@ -10,7 +10,7 @@
 
 struct peer_change {
 	enum catalog_event_kind kind;
-	struct entry *entry;           /* the newest one; for a peer that left, its last match; whoever takes the change drops it */
+	struct entry *entry;           /* the newest one; for a peer that left, its last match; the caller drops it with the change */
 };
 
 /* Starts as all zeros: nobody was there, and nothing happened. */

@@ -91,7 +91,7 @@ struct consumer_options {
 	struct origin from;                /* an age counts from consumer_new on. Older releases keep nothing, and do not know it */
 	uint64_t from_run;                 /* of a replicated stream: the run in which `from` was read; 0: not checked */
 	/* The following need SKILL_ACCOUNTING at the producer. */
-	msec from_date, to_date;           /* since 1970, if those ages stand for dates; otherwise 0 */
+	msec from_date, to_date;           /* since 1970, if the start or the limit was given as a date; otherwise 0 */
 	struct stream_limit to;            /* not with a group. An older producer is left with ERROR_OLDER_RELEASE */
 	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
 	bool peeks;                        /* acknowledgements have no effect. As `to`, but it needs SKILL_PEEKING */

@@ -5,7 +5,7 @@
  *      ?        one character        [!a-z]   one other character; also [^a-z]
  *      \c       the character c
  *
- * Characters are UTF-8. A [ without a ], and a \ at the end, stand for themselves.
+ * Characters are UTF-8. A [ without a ], and a \ at the end, are literal.
  */
 #ifndef STREAMS_WILDCARD_H
 #define STREAMS_WILDCARD_H

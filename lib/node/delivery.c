@@ -227,6 +227,14 @@ static void warn_no_room(struct stream_delivery *delivery, msec now)
 		delivery->options.name, STREAM_NAMES_MAX);
 }
 
+static void answer_search(const struct delivery_options *options, msec now, const struct streams_fact *fact)
+{
+	uint64_t offset = options->ops->offset_at(options->self, fact->age, fact->date);
+
+	if (offset != STREAM_OFFSET_UNKNOWN)
+		node_sought(options->node, now, fact->link, offset);
+}
+
 bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact)
 {
 	const struct delivery_options *options = &delivery->options;
@@ -236,7 +244,7 @@ bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct s
 	if (fact->kind == PRODUCER_WANTED && number_table_get(&delivery->reads, fact->sequence) == NULL)
 		number_table_put(&delivery->reads, fact->sequence, memory_copy(&now, sizeof now));
 	else if (fact->kind == PRODUCER_SOUGHT)
-		node_sought(options->node, now, fact->link, options->ops->offset_at(options->self, fact->age, fact->date));
+		answer_search(options, now, fact);
 	else if (fact->kind == PRODUCER_END_SOUGHT)
 		options->ops->barrier(options->self, fact->link);
 	else if (fact->kind == PRODUCER_REFUSED && fact->reason == ERROR_OLDER_RELEASE)

@@ -3,13 +3,14 @@
  *
  * Every replica lists the stream in its catalog entry. While it leads, it also runs a producer (protocol/leader.h). The replica
  * reports what is committed, and carries out the requests of `delivery_ops`. Those functions must not call back. A request may
- * be dropped: reads and checkpoints are repeated, and a consumer whose barrier fails connects again.
+ * be dropped: reads and checkpoints are repeated, and a consumer whose barrier or search fails connects again.
  */
 #ifndef NODE_DELIVERY_H
 #define NODE_DELIVERY_H
 
 #include "node/node.h"
 #include "streams/protocol/leader.h"
+#include "streams/replica/stream_disk.h"
 #include "mesh/discovery/replica_note.h"
 
 struct stream_delivery;
@@ -19,7 +20,7 @@ struct delivery_ops {
 	void (*barrier)(void *self, uint64_t token); /* starts a linearizable read; answer with delivery_on_barrier */
 	/* Proposes the checkpoint, which applies only in this term and if the stored version is `expected` (0: none). */
 	void (*put_group)(void *self, const struct stored_group *group, uint64_t expected);
-	uint64_t (*offset_at)(void *self, msec age, msec date); /* see producer_sought */
+	uint64_t (*offset_at)(void *self, msec age, msec date); /* see producer_sought; may be STREAM_OFFSET_UNKNOWN */
 	struct backlog_size (*measure)(void *self, msec now, uint64_t offset);
 };
 

@@ -33,7 +33,8 @@ static const char *const counter_name[STREAM_SIM_COUNTERS] = {"confirmations", "
 	"leaders", "snapshots installed", "steps with a full backlog", "torn writes", "patches", "losses reported",
 	"records expired", "refusals for disk space", "recoveries", "journals archived", "turns with slowed publishers",
 	"compressed batches stored", "compressed batches that the stream had in part", "backups restored",
-	"cuts undone by a crash", "turns with an ignored step of the clock", "records with a future date deleted"};
+	"cuts undone by a crash", "turns with an ignored step of the clock", "records with a future date deleted",
+	"searches by date deferred"};
 
 static uint64_t below(struct stream_world *world, uint64_t bound)
 {

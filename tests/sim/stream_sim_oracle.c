@@ -159,6 +159,23 @@ void stream_sim_check_search(struct stream_host *host, msec age)
 		stream_sim_require(world, !is_known_younger(world, offset, age), "a search by time skips a younger record");
 }
 
+/* A replica that lacks the record cannot know whether a later one is the answer. */
+static void check_search_by_date(struct stream_host *host)
+{
+	struct stream_world *world = host->world;
+	const struct stream_extents *extents = &stream_state_summary(group_state(host->group))->extents;
+	struct stream_replica_status status = stream_replica_status(host->replica);
+	uint64_t copied = u64_max(host->journal.status.written, extents->first);
+
+	if (status.to_copy == 0 || copied >= u64_min(extents->next, STREAM_SIM_RECORDS) || world->date[copied] == 0)
+		return;
+	uint64_t found = stream_replica_offset_at(host->replica, world->now, 0, world->date[copied]);
+
+	world->count[SEEN_DEFERRED_SEARCHES] += found == STREAM_OFFSET_UNKNOWN;
+	stream_sim_require(world, host->journal.status.written > 0 || found != extents->first,
+		"a search by date ends at a record that is not copied yet");
+}
+
 static void check_deletions(struct stream_world *world, const struct stream_extents *extents)
 {
 	for (; world->first < extents->first; world->first++) {
@@ -317,6 +334,7 @@ static void run_clients(struct stream_world *world)
 		if (!stream_sim_is_active(host) || !stream_sim_is_current(host))
 			continue;
 		check_deletions(world, &stream_state_summary(group_state(host->group))->extents);
+		check_search_by_date(host);
 		world->cursor = u64_max(world->cursor, world->first);
 		if (host->serves && world->cursor < host->served_end && world->now % 50 == 0)
 			stream_replica_read(host->replica, world->cursor);

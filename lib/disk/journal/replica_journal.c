@@ -279,7 +279,7 @@ static uint64_t offset_at(void *context, uint64_t first, struct age_limit limit)
 {
 	const struct replica_journal *self = context;
 
-	return self->place == FILES_IN_STEP ? 0 : journal_offset_at(self->files.journal, first, limit);
+	return self->place == FILES_IN_STEP ? STREAM_OFFSET_UNKNOWN : journal_offset_at(self->files.journal, first, limit);
 }
 
 static struct retention_clock get_clock(void *context, msec *pause)

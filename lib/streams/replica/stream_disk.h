@@ -19,6 +19,8 @@ struct stream_disk_status {
 	bool is_cutting; /* this status shows the result of a `set_end` or `archive` that may not be stored */
 };
 
+#define STREAM_OFFSET_UNKNOWN UINT64_MAX /* a search by time cannot be answered now */
+
 enum stream_archive { STREAM_ARCHIVE_DONE, STREAM_ARCHIVE_PENDING, STREAM_ARCHIVE_NO_ROOM };
 
 struct stream_disk_read {
@@ -44,7 +46,7 @@ struct stream_disk_ops {
 	void (*read)(void *self, uint64_t offset, size_t size); /* offset: below `synced`. size: about the most bytes to read */
 	bool (*next_read)(void *self, struct stream_disk_read *out); /* in the order of the requests */
 	bool (*next_damage)(void *self, struct range *out); /* found when the journal was opened; includes all torn writes */
-	/* Returns the first record from `first` on that is within the limit, or an earlier one. */
+	/* Returns the first record from `first` on that is within the limit, an earlier one, or STREAM_OFFSET_UNKNOWN. */
 	uint64_t (*offset_at)(void *self, uint64_t first, struct age_limit limit);
 
 	/* Call it first. *pause: the time that has certainly passed since the clock was put. */

@@ -17,7 +17,8 @@ enum stream_query_kind {
 	STREAM_QUERY_ITEMS,
 	/*
 	 * number: an age in msec. id: starts with a date that replaces it, or is zero; version 0.6 ignores that.
-	 * Answer, as a CBOR number: the first offset of that age, or an earlier one.
+	 * Answer, as a CBOR number: the first offset of that age, or an earlier one. With a date, the answer is ERROR_BUSY
+	 * while records that decide it must still be copied or repaired.
 	 */
 	STREAM_QUERY_OFFSET_AT,
 	/*

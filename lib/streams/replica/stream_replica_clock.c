@@ -147,15 +147,32 @@ static uint64_t skip_older_backlog(const struct stream_replica *replica, uint64_
 	return offset;
 }
 
+/* Whether a record in the range is missing here, and may still come from another replica. */
+static bool awaits_record(const struct stream_replica *replica, struct range range)
+{
+	struct range gap = stream_replica_gap(replica);
+	uint64_t damaged = ranges_next(&replica->damaged, range.first).first;
+
+	return u64_max(gap.first, range.first) < u64_min(gap.end, range.end) ||
+		(damaged < range.end && ranges_skip(&replica->lost, damaged) == damaged);
+}
+
+/* An earlier answer is harmless for a start. But a read up to a date, followed by a trim to it, would lose records. */
 uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age, msec date)
 {
 	msec wall = msec_max(0, now + replica->gate.clock_ahead);
 	const struct age_limit limit = {wall, date != 0 ? wall - date : age};
-	struct dated_records extent = first_within(replica,
-		limit); /* bounds the answer, because the journal may lack records */
+	struct dated_records extent = first_within(replica, limit);
+
+	if (extent.first == extent.end)
+		return extent.first;
 	uint64_t offset = replica->options.disk->offset_at(replica->options.disk_self, extent.first, limit);
 
+	if (offset == STREAM_OFFSET_UNKNOWN)
+		return date != 0 ? offset : extent.first;
 	offset = skip_older_backlog(replica, u64_max(offset, extent.first), limit);
+	if (date != 0 && awaits_record(replica, (struct range){extent.first, u64_min(offset + 1, extent.end)}))
+		return STREAM_OFFSET_UNKNOWN;
 	offset = u64_min(offset, ranges_next(&replica->damaged, extent.first).first);
 	return offset > extent.first && offset < extent.end ? offset : extent.first;
 }

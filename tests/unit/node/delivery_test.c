@@ -32,6 +32,7 @@ static struct {
 	enum task_outcome outcome; /* of each record that a group member gets */
 	size_t facts;
 	uint64_t marked;
+	uint64_t found; /* the answer to a search by time */
 	size_t record_size; /* of the records on disk */
 	bool holds_records; /* the reader acknowledges nothing */
 	uint64_t payloads; /* what the gauge of the leader reports */
@@ -73,7 +74,15 @@ static struct backlog_size measure(void *self, msec now, uint64_t offset)
 	return (struct backlog_size){rig.log.next - offset, now};
 }
 
-static const struct delivery_ops ops = {.read = on_read, .barrier = on_barrier, .put_group = on_put_group, .measure = measure};
+static uint64_t offset_at(void *self, msec age, msec date)
+{
+	(void)self;
+	(void)age;
+	assert_int_not_equal(date, 0);
+	return rig.found;
+}
+
+static const struct delivery_ops ops = {on_read, on_barrier, on_put_group, offset_at, measure};
 
 static void turn_replica(size_t n)
 {
@@ -267,6 +276,20 @@ static void a_leader_without_a_quorum_does_not_decide_the_end(void **state)
 	elect(SECOND);
 	run(500);
 	expect(0, 12);
+	assert_true(world_last_stream(rig.world, READER, CONSUMER_ENDED).verified);
+}
+
+static void a_range_up_to_a_date_waits_until_its_end_is_known(void **state)
+{
+	(void)state;
+	rig.found = STREAM_OFFSET_UNKNOWN;
+	consume((struct consumer_options){.to = {LIMIT_AGE, 1000}, .to_date = 1});
+	run(12000);
+	expect(0, 0);
+	assert_int_equal(world_stream_facts(rig.world, READER, CONSUMER_ENDED), 0);
+	rig.found = 6;
+	run(12000);
+	expect(0, 6);
 	assert_true(world_last_stream(rig.world, READER, CONSUMER_ENDED).verified);
 }
 
@@ -692,6 +715,7 @@ int main(void)
 		TEST(a_consumer_that_read_lost_records_continues_at_the_new_run),
 		TEST(a_group_pauses_while_its_checkpoint_is_late),
 		TEST(an_election_marks_only_the_records_that_were_reserved),
+		TEST(a_range_up_to_a_date_waits_until_its_end_is_known),
 		TEST(failed_records_survive_an_election_until_a_retry_or_retention),
 		TEST(a_running_member_processes_records_again_after_a_rewind),
 		TEST(a_group_at_its_limit_of_failed_records_pauses_with_a_fault),

@@ -36,3 +36,21 @@ holds() { [ "$(metric "$1")" -gt $(($2 << 20)) ]; } # PART MIB
 	background mosaik-consume -q s --as group --from begin --order-by key -P 2 -- cat never
 	eventually holds records 25
 }
+
+# The overwrites pass the readers' share of the full budget, so the daemon ends both dumps at once, and frees their entries in steps.
+@test "the account has the entries of two dumps that are ended for lack of memory" {
+	short_rows() { seq -f "key%.0f"$'\t'"$(printf "%01000d" "$2")" "$1"; } # COUNT VALUE
+	MOSAIK_TEST_AUDIT=1 ready mosaik-bootstrap -q --name host --data data --memory-limit 256M --serve 'map s' >/dev/null
+	short_rows 60000 1 | mosaik-map load s -w "$(scaled 60)"
+	mosaik-map dump s -w "$(scaled 60)" 2>/dev/null | {
+		read -r
+		mosaik-map dump s -w "$(scaled 60)" 2>/dev/null | {
+			read -r
+			short_rows 55000 2 | mosaik-map load s -w "$(scaled 60)"
+			holds views 50
+			short_rows 20000 3 | sed 's/^/new/' | mosaik-map load s -w "$(scaled 60)"
+			[ "$(metric views)" -lt $((50 << 20)) ]
+		}
+	}
+	[ "$(mosaik-map len s)" = 80000 ]
+}

@@ -332,6 +332,8 @@ void served_memory_limit_views(struct groups *groups, uint64_t most)
 		if (largest == NULL || sum <= most)
 			return;
 		group_view_fini(&LIST_OF(largest->readers.next, struct served, reader.place)->view);
-		groups_timer_set(groups, &largest->timer, 0); /* the group frees the entries in its turns */
+		/* The group frees the entries in its turns. Until then, they count as overhead of its state. */
+		memory_claim_set(&largest->state_claim, state_memory(group_state(largest->group)));
+		groups_timer_set(groups, &largest->timer, 0);
 	}
 }

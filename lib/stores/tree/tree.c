@@ -588,10 +588,10 @@ void tree_fini(struct tree *tree)
 
 	retire(pool, tree->root);
 	if (pool != NULL) {
-		uint64_t released = u64_min(pool->replaced_weight, tree->weight);
+		/* Snapshots can share replaced entries, and then the last of them frees those. */
+		uint64_t replaced = pool->replaced_weight - tree->replaced_before;
 
-		pool->replaced_weight = pool->trees > 2 ? pool->replaced_weight - released : 0;
-		pool->released_weight += released;
+		pool->released_weight = u64_min(u64_max(pool->released_weight, replaced), pool->released_weight + tree->weight);
 		tree_sweep(pool, pool->trees > 1 ? TREE_SWEEP_STEP : SIZE_MAX);
 	}
 	tree_pool_drop(tree->pool);
@@ -628,7 +628,7 @@ void tree_discard(struct tree *tree, struct tree *sweeper)
 		ASSERT(pool != sweeper->pool);
 		if (sweeper->pool == NULL)
 			sweeper->pool = tree_pool_new();
-		sweeper->pool->retired_weight += memory_of(tree) + pool->retired_weight;
+		sweeper->pool->retired_weight += memory_of(tree) + pool->retired_weight + pool->released_weight;
 		retire(sweeper->pool, tree->root);
 		tree->root = NULL;
 		while (pool->retired_count > 0)
@@ -643,9 +643,13 @@ struct tree tree_snapshot(const struct tree *tree)
 		ASSERT(tree->root->references < UINT32_MAX);
 		tree->root->references++;
 	}
-	if (tree->pool != NULL)
+	struct tree snapshot = *tree;
+
+	if (tree->pool != NULL) {
 		tree->pool->trees++;
-	return *tree;
+		snapshot.replaced_before = tree->pool->replaced_weight;
+	}
+	return snapshot;
 }
 
 /* Counts stay as they are, so ranks do too. A node with a NULL child is this tree's own, and is never shared again. */

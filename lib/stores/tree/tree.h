@@ -29,6 +29,7 @@ struct tree {
 	uint64_t backlog;                        /* estimated cost of hashing the changes; see tree_digest_keep_up */
 	uint64_t changed_rank;                   /* of the last change */
 	uint64_t unpacked;                       /* entries at the end that tree_repack has yet to copy */
+	uint64_t replaced_before;                /* of a snapshot: the pool's replaced_weight when it was taken */
 };
 
 /* Reference-counted and immutable; shared by a tree and its snapshots. */

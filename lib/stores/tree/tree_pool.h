@@ -34,8 +34,8 @@ struct tree_pool {
 	struct tree_node **retired;
 	size_t retired_count, retired_capacity;
 	uint64_t retired_weight; /* bytes of cleared trees; 0 once they and their snapshots are freed */
-	uint64_t replaced_weight; /* bytes of the entries that only snapshots hold */
-	uint64_t released_weight; /* those of the snapshots that have ended, until the sweep ends */
+	uint64_t replaced_weight; /* bytes of all entries that were ever replaced while a snapshot held them */
+	uint64_t released_weight; /* bytes that ended snapshots may have held alone, until the sweep ends */
 	struct heap spare; /* the slabs that became empty while nodes were retired, by address */
 };
 

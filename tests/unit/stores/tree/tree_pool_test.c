@@ -334,6 +334,26 @@ static void the_long_entries_of_an_ended_snapshot_count_until_they_are_swept(voi
 	tree_fini(&tree);
 }
 
+static void entries_that_two_snapshots_share_count_when_the_second_ends(void **state)
+{
+	struct tree tree = filled(LONGEST);
+	struct tree first = tree_snapshot(&tree), second = tree_snapshot(&tree);
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i += 2)
+		tree_entry_drop(take(&tree, i));
+	struct tree later = tree_snapshot(&tree);
+
+	tree_fini(&first);
+	tree_fini(&second);
+	assert_in_range(tree_waste(&tree), (uint64_t)COUNT / 2 * LONGEST, (uint64_t)COUNT * LONGEST);
+	(void)defragment(&tree);
+	tree_entry_drop(take(&tree, 1));
+	tree_fini(&later);
+	assert_true(tree_waste(&tree) < (uint64_t)COUNT / 8 * LONGEST);
+	tree_fini(&tree);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -348,6 +368,7 @@ int main(void)
 		cmocka_unit_test(a_snapshot_may_be_older_than_the_pool),
 		cmocka_unit_test(a_repack_waits_for_a_snapshot_and_then_moves_every_long_entry),
 		cmocka_unit_test(the_long_entries_of_an_ended_snapshot_count_until_they_are_swept),
+		cmocka_unit_test(entries_that_two_snapshots_share_count_when_the_second_ends),
 #ifdef TREE_POOL_POISONS
 		cmocka_unit_test(the_address_sanitizer_sees_the_bounds_of_entries),
 #endif

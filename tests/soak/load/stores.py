@@ -169,9 +169,18 @@ class Log(Store):
             self.confirmed |= {int(position): (batch, index) for index, position in enumerate(command.output.split())}
             self.verify()
 
+    def read(self) -> bytes:
+        """The leader drops old commands some time after a write. That ends a reader with error[gap], as documented."""
+        for _ in range(5):
+            command = self.session.insist(self.program, "log", self.name, "-j", *WAIT, allowed=(65,))
+            if command.error_word != "gap":
+                break
+        require(command.status == 0, f"{command} fails: {command.errors[-600:]}")
+        return command.output
+
     def verify(self) -> None:
         with self.lock:
-            rows = map(json.loads, self.session.insist(self.program, "log", self.name, "-j", *WAIT).output.splitlines())
+            rows = map(json.loads, self.read().splitlines())
             retained = {row["index"]: self.batches.identify(row["data"].encode(), self.name) for row in rows}
             first = min(retained, default=0)
             self.confirmed = {position: command for position, command in self.confirmed.items() if position >= first}

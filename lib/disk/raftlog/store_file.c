@@ -17,7 +17,6 @@
 #include "io/os/directory.h"
 #include "io/os/file.h"
 #include "io/os/memory_limit.h"
-#include "io/os/turns.h"
 #include "disk/raftlog/store_mapping.h"
 #include "core/wire/cbor.h"
 
@@ -799,11 +798,11 @@ static int copy_to(const struct store_file *file, const char *path)
 
 	if (fd < 0)
 		return errno;
-	bool has_turn = turn_take(TURN_COPY);
+	bool has_turn = allocator_take_turn(TURN_COPY);
 
 	error = mdb_env_copyfd2(file->env, fd, MDB_CP_COMPACT);
 	if (has_turn)
-		turn_end(TURN_COPY);
+		allocator_end_turn(TURN_COPY);
 	return close(fd) != 0 && error == 0 ? errno : error;
 }
 

@@ -4,7 +4,6 @@
 #include "io/os/allocator.h"
 
 #include <malloc.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
@@ -12,19 +11,20 @@
 #include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "io/os/file.h"
 #include "io/os/memory_limit.h"
 #include "io/os/thread_pool.h"
-#include "io/os/turns.h"
 
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
 #define IDLE_SHARE 4 /* a process with many stores is never quiet, so this fraction of its peak, twice in a row, is idle too */
 #define WORK_MIN 50 /* msec of CPU time between two trims */
 #define STEP_TIME 5 /* msec of CPU time */
 #define STEP_FREES 512 /* blocks */
+#define TURN_PATIENCE UINT64_C(500000000) /* nanoseconds */
 
 /* In bytes. */
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
@@ -309,6 +309,57 @@ void allocator_watch_trim(struct allocator_watch *watch, struct allocator_trim *
 	watch->lowest = allocator_resident();
 }
 
+/* ---- turns ---- */
+
+static struct turn_state {
+	uv_mutex_t mutex;
+	uv_cond_t ended;
+	uint64_t overdue_at; /* of the current turn, as uv_hrtime; 0: there is none */
+} states[TURNS];
+
+/* Also for a forked child, which opens stores too. */
+static void reset_turns(void)
+{
+	for (struct turn_state *state = states; state < states + TURNS; state++) {
+		state->overdue_at = 0;
+		ASSERT(uv_mutex_init(&state->mutex) == 0 && uv_cond_init(&state->ended) == 0);
+	}
+}
+
+static void init_turns(void)
+{
+	reset_turns();
+	ASSERT(pthread_atfork(NULL, NULL, reset_turns) == 0);
+}
+
+bool allocator_take_turn(enum allocator_turn turn)
+{
+	static uv_once_t once = UV_ONCE_INIT;
+	struct turn_state *state = &states[turn];
+	uint64_t now;
+
+	uv_once(&once, init_turns);
+	uv_mutex_lock(&state->mutex);
+	while ((now = uv_hrtime()) < state->overdue_at)
+		(void)uv_cond_timedwait(&state->ended, &state->mutex, state->overdue_at - now);
+	bool is_free = state->overdue_at == 0;
+
+	if (is_free)
+		state->overdue_at = now + TURN_PATIENCE;
+	uv_mutex_unlock(&state->mutex);
+	return is_free;
+}
+
+void allocator_end_turn(enum allocator_turn turn)
+{
+	struct turn_state *state = &states[turn];
+
+	uv_mutex_lock(&state->mutex);
+	state->overdue_at = 0;
+	uv_cond_signal(&state->ended);
+	uv_mutex_unlock(&state->mutex);
+}
+
 /* ---- sparse blocks ---- */
 
 /*
@@ -317,7 +368,7 @@ void allocator_watch_trim(struct allocator_watch *watch, struct allocator_trim *
  */
 struct allocator_sparse allocator_sparse_begin(void)
 {
-	struct allocator_sparse sparse = {.is_active = allocator_can_double() && turn_take(TURN_SPARSE)};
+	struct allocator_sparse sparse = {.is_active = allocator_can_double() && allocator_take_turn(TURN_SPARSE)};
 	const void *heap_end = sbrk(0);
 	void **block;
 
@@ -338,5 +389,5 @@ void allocator_sparse_end(struct allocator_sparse sparse)
 		return;
 	free_blocks(&(struct allocator_trim){.blocks = sparse.held}, SIZE_MAX);
 	set_mapping_threshold(MAPPED_MIN);
-	turn_end(TURN_SPARSE);
+	allocator_end_turn(TURN_SPARSE);
 }

@@ -61,6 +61,16 @@ uint64_t allocator_resident(void); /* anonymous bytes of this process; 0: unknow
 /* Whether the data of the process could double within RLIMIT_DATA and RLIMIT_AS, which also count untouched pages. */
 bool allocator_can_double(void);
 
+/* Threads take turns at the large allocations of libraries. A thread can hang on its disk, so a turn is overdue after 0.5 s. */
+enum allocator_turn {
+	TURN_SPARSE, /* see allocator_sparse_begin */
+	TURN_COPY, /* of a store's file, for which LMDB allocates 2 MiB */
+	TURNS
+};
+
+bool allocator_take_turn(enum allocator_turn turn); /* false: the current turn is overdue; continue without one */
+void allocator_end_turn(enum allocator_turn turn); /* only after allocator_take_turn has returned true */
+
 struct allocator_sparse {
 	bool is_active;
 	void **held; /* as allocator_trim.blocks */

@@ -238,6 +238,18 @@ static void free_areas_do_not_add_up_to_the_limit(void **state)
 		memory_free(separator[i]);
 }
 
+static void an_overdue_turn_stops_no_other_thread(void **state)
+{
+	(void)state;
+	assert_true(allocator_take_turn(TURN_COPY));
+	assert_false(allocator_take_turn(TURN_COPY));
+	assert_true(allocator_take_turn(TURN_SPARSE));
+	allocator_end_turn(TURN_SPARSE);
+	allocator_end_turn(TURN_COPY);
+	assert_true(allocator_take_turn(TURN_COPY));
+	allocator_end_turn(TURN_COPY);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -250,6 +262,7 @@ int main(void)
 		cmocka_unit_test(a_trim_is_due_before_the_limit_and_again_only_after_growth),
 		cmocka_unit_test(a_distant_limit_is_rarely_measured),
 		cmocka_unit_test(free_areas_do_not_add_up_to_the_limit),
+		cmocka_unit_test(an_overdue_turn_stops_no_other_thread),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

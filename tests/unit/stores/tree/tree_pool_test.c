@@ -354,6 +354,22 @@ static void entries_that_two_snapshots_share_count_when_the_second_ends(void **s
 	tree_fini(&tree);
 }
 
+static void a_discarded_tree_passes_on_the_weight_of_its_ended_snapshots(void **state)
+{
+	struct tree tree = filled(LONGEST), sweeper = {0};
+	struct tree snapshot = tree_snapshot(&tree);
+
+	(void)state;
+	for (uint32_t i = 1; i < COUNT; i++)
+		tree_entry_drop(take(&tree, i));
+	tree_fini(&snapshot);
+	tree_discard(&tree, &sweeper);
+	assert_true(tree_waste(&sweeper) >= (uint64_t)(COUNT - 1) * LONGEST);
+	(void)defragment(&sweeper);
+	assert_true(tree_waste(&sweeper) < (uint64_t)COUNT / 8 * LONGEST);
+	tree_fini(&sweeper);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -369,6 +385,7 @@ int main(void)
 		cmocka_unit_test(a_repack_waits_for_a_snapshot_and_then_moves_every_long_entry),
 		cmocka_unit_test(the_long_entries_of_an_ended_snapshot_count_until_they_are_swept),
 		cmocka_unit_test(entries_that_two_snapshots_share_count_when_the_second_ends),
+		cmocka_unit_test(a_discarded_tree_passes_on_the_weight_of_its_ended_snapshots),
 #ifdef TREE_POOL_POISONS
 		cmocka_unit_test(the_address_sanitizer_sees_the_bounds_of_entries),
 #endif

@@ -10,7 +10,7 @@
 
 #include "node/node.h"
 #include "streams/protocol/leader.h"
-#include "streams/replica/stream_disk.h"
+#include "streams/records/retention_clock.h"
 #include "mesh/discovery/replica_note.h"
 
 struct stream_delivery;

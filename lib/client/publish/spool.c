@@ -4,6 +4,7 @@
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "streams/protocol/rewind.h"
+#include "streams/records/retention_clock.h"
 
 #define MAINTAIN_EVERY 500          /* msec; a crash must lose at most a second of acknowledgements, including the sync */
 #define MAINTAIN_SOON 50            /* msec; the interval while the input waits for a deletion */
@@ -117,6 +118,16 @@ static uint64_t accepted_end(struct spool *spool)
 	return spool_written(spool) + (imports(spool) ? spool->ops->enqueued(spool->journal) : 0);
 }
 
+static void answer_search(struct spool *spool, msec now, const struct streams_fact *fact)
+{
+	uint64_t offset = spool->ops->offset_at(spool->journal, fact->age, fact->date);
+
+	if (offset != STREAM_OFFSET_UNKNOWN)
+		node_sought(spool->node, now, fact->link, offset);
+	else
+		spool->due = 0; /* the next turn finds the journal's error */
+}
+
 void spool_on_fact(struct spool *spool, msec now, const struct streams_fact *fact)
 {
 	if (fact->kind == PRODUCER_SUBSCRIBED)
@@ -124,7 +135,7 @@ void spool_on_fact(struct spool *spool, msec now, const struct streams_fact *fac
 	else if (fact->kind == PRODUCER_WANTED)
 		spool->ops->read(spool->journal, fact->sequence);
 	else if (fact->kind == PRODUCER_SOUGHT)
-		node_sought(spool->node, now, fact->link, spool->ops->offset_at(spool->journal, fact->age, fact->date));
+		answer_search(spool, now, fact);
 	else if (fact->kind == PRODUCER_END_SOUGHT)
 		node_sought(spool->node, now, fact->link, accepted_end(spool));
 }

@@ -50,7 +50,7 @@ struct spool_journal_ops {
 	void (*read)(void *self, uint64_t offset);
 	bool (*next_read)(void *self, struct supply *out); /* call it until it returns false; each call frees the last stamps */
 	bool (*next_damage)(void *self, uint64_t *first, uint64_t *count); /* count 0: no record is known to be lost */
-	uint64_t (*offset_at)(void *self, msec age, msec date); /* see producer_sought */
+	uint64_t (*offset_at)(void *self, msec age, msec date); /* see producer_sought; STREAM_OFFSET_UNKNOWN after an error */
 	struct backlog_size (*measure)(void *self, msec now, uint64_t offset);
 	void (*put_offsets)(void *self, struct bytes offsets); /* borrowed; synced no later than any deletion that follows */
 	size_t (*offsets_reserved)(void *self); /* bytes of offsets that fit without free space; 0: none are reserved */

@@ -165,8 +165,11 @@ void journal_read(struct journal *journal, uint64_t sequence);
 bool journal_next_part(struct journal *journal, struct journal_part *out);
 void journal_part_fini(struct journal_part *part); /* the caller may have taken `records` and set it to NULL */
 
-/* Returns the first offset from `first` on that is within the limit, or a slightly earlier one; else the synced end. Blocks. */
-uint64_t journal_offset_at(const struct journal *journal, uint64_t first, struct age_limit limit);
+/*
+ * Returns the first offset from `first` on that is within the limit, or a slightly earlier one; else the synced end. Blocks.
+ * STREAM_OFFSET_UNKNOWN: an intact segment could not be opened. As in a read, that is a fatal error.
+ */
+uint64_t journal_offset_at(struct journal *journal, uint64_t first, struct age_limit limit);
 
 struct journal_extent {
 	uint64_t bytes; /* stored from the record on, approximately */

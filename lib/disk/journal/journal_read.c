@@ -256,7 +256,7 @@ bool journal_next_part(struct journal *journal, struct journal_part *out)
 	return queue_take(&journal->parts, out, sizeof *out);
 }
 
-uint64_t journal_offset_at(const struct journal *journal, uint64_t first, struct age_limit limit)
+uint64_t journal_offset_at(struct journal *journal, uint64_t first, struct age_limit limit)
 {
 	struct retention_clock clock = journal->state.clock.time;
 	struct journal_scan scan;
@@ -267,9 +267,14 @@ uint64_t journal_offset_at(const struct journal *journal, uint64_t first, struct
 		if (retention_clock_is_older(&clock, journal_table_records(journal, n), limit))
 			continue;
 		struct journal_reading reading = plan(journal, n, 0);
+		int error = open_segment(&scan, &reading);
 
-		if (open_segment(&scan, &reading) != 0)
+		if (journal_read_is_damage(error))
 			return reading.segment.first;
+		if (error != 0) {
+			journal->error = journal->error != 0 ? journal->error : error;
+			return STREAM_OFFSET_UNKNOWN;
+		}
 		journal_scan_skip_older(&scan, first, &clock, limit);
 		journal_scan_close(&scan);
 		if (scan.at.sequence < reading.end)

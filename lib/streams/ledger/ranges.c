@@ -112,6 +112,17 @@ struct range ranges_next(const struct ranges *set, uint64_t offset)
 	return (struct range){UINT64_MAX, UINT64_MAX};
 }
 
+uint64_t ranges_first_except(const struct ranges *set, const struct ranges *other, uint64_t offset)
+{
+	for (;;) {
+		uint64_t first = ranges_next(set, offset).first;
+
+		offset = ranges_skip(other, first);
+		if (offset == first)
+			return first;
+	}
+}
+
 void ranges_check(const struct ranges *set)
 {
 	for (size_t i = 0; i < set->count; i++) {

@@ -31,9 +31,11 @@ void ranges_subtract(struct ranges *set, const struct ranges *other);
 
 uint64_t ranges_size(const struct ranges *set);                   /* the number of offsets */
 uint64_t ranges_lowest(const struct ranges *set, uint64_t empty); /* returns `empty` for an empty set */
-uint64_t ranges_skip(const struct ranges *set, uint64_t offset);  /* the first offset from this one on that is not in the set */
+uint64_t ranges_skip(const struct ranges *set, uint64_t offset); /* the first offset from this one on that is not in the set */
 /* The lowest range of the offsets from this one on; {UINT64_MAX, UINT64_MAX} if there is none. */
 struct range ranges_next(const struct ranges *set, uint64_t offset);
+/* The first offset from this one on that is in `set` but not in `other`; UINT64_MAX if there is none. */
+uint64_t ranges_first_except(const struct ranges *set, const struct ranges *other, uint64_t offset);
 
 void ranges_check(const struct ranges *set);
 

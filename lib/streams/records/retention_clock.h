@@ -23,6 +23,7 @@
 
 #define RETENTION_CLOCK_GRACE ((msec)3600 * 1000)
 #define RETENTION_SIGHTINGS_MAX 32
+#define STREAM_OFFSET_UNKNOWN UINT64_MAX /* the result of a search by time that cannot be answered now */
 
 /* Covers the records from the previous sighting up to `end`. */
 struct record_sighting {

@@ -19,8 +19,6 @@ struct stream_disk_status {
 	bool is_cutting; /* this status shows the result of a `set_end` or `archive` that may not be stored */
 };
 
-#define STREAM_OFFSET_UNKNOWN UINT64_MAX /* a search by time cannot be answered now */
-
 enum stream_archive { STREAM_ARCHIVE_DONE, STREAM_ARCHIVE_PENDING, STREAM_ARCHIVE_NO_ROOM };
 
 struct stream_disk_read {

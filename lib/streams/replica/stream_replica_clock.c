@@ -151,10 +151,9 @@ static uint64_t skip_older_backlog(const struct stream_replica *replica, uint64_
 static bool awaits_record(const struct stream_replica *replica, struct range range)
 {
 	struct range gap = stream_replica_gap(replica);
-	uint64_t damaged = ranges_next(&replica->damaged, range.first).first;
 
 	return u64_max(gap.first, range.first) < u64_min(gap.end, range.end) ||
-		(damaged < range.end && ranges_skip(&replica->lost, damaged) == damaged);
+		ranges_first_except(&replica->damaged, &replica->lost, range.first) < range.end;
 }
 
 /* An earlier answer is harmless for a start. But a read up to a date, followed by a trim to it, would lose records. */

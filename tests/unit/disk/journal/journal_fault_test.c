@@ -3,6 +3,8 @@
  */
 #include "journal_bench.h"
 
+#include <sys/resource.h>
+
 #include "core/wire/cbor.h"
 
 #define SEGMENT_1 "00000000000000011000"
@@ -421,6 +423,25 @@ static void batches_are_cut_after_a_failed_sync(void **state)
 	expect_no_notice(scene);
 }
 
+static void a_search_that_cannot_open_an_intact_segment_has_no_answer(void **state)
+{
+	struct journal_scene *scene = *state;
+	const struct age_limit limit = {2000, 500};
+	struct rlimit usual;
+
+	scene_open_with(scene, KEEP_ALL);
+	put_synced(scene, 1, 2, 1000);
+	put_synced(scene, 1, 2, 2000);
+	assert_int_equal(journal_offset_at(scene->journal, 0, limit), 2);
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
+	uint64_t found = journal_offset_at(scene->journal, 0, limit);
+
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+	assert_int_equal(found, STREAM_OFFSET_UNKNOWN);
+	assert_int_equal(journal_error(scene->journal), EMFILE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -439,6 +460,7 @@ int main(void)
 		SCENE_TEST(deletion_without_room_for_the_offsets_file_is_not_damage),
 		SCENE_TEST(closing_on_a_full_disk_reports_what_was_stored),
 		SCENE_TEST(batches_are_cut_after_a_failed_sync),
+		SCENE_TEST(a_search_that_cannot_open_an_intact_segment_has_no_answer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -56,6 +56,10 @@ static void operations_match_a_bit_mask(void **state)
 			mask[i] &= ~mask[1 - i];
 		}
 		assert_same(&set[i], mask[i]);
+		uint64_t rest = (mask[i] & ~mask[1 - i]) >> first;
+
+		assert_int_equal(ranges_first_except(&set[i], &set[1 - i], first),
+			rest != 0 ? first + (uint64_t)__builtin_ctzll(rest) : UINT64_MAX);
 	}
 	ranges_fini(&set[0]);
 	ranges_fini(&set[1]);

@@ -22,11 +22,17 @@
 static atomic_bool is_counting;
 static atomic_int_least64_t live_bytes; /* negative if older allocations were freed */
 
+/* Only tests count, so this stays outside the code of each allocation. */
+__attribute__((cold, noinline)) static void add_to_count(void *data, int sign)
+{
+	atomic_fetch_add_explicit(&live_bytes, sign * (int64_t)malloc_usable_size(data), memory_order_relaxed);
+}
+
 /* sign: 1 for a new allocation, and -1 for one that ends. */
 static void count(void *data, int sign)
 {
 	if (atomic_load_explicit(&is_counting, memory_order_relaxed))
-		atomic_fetch_add_explicit(&live_bytes, sign * (int64_t)malloc_usable_size(data), memory_order_relaxed);
+		add_to_count(data, sign);
 }
 
 void memory_count_live(void)
@@ -47,28 +53,31 @@ static size_t at_least_one(size_t size)
 	return size > 0 ? size : 1;
 }
 
-/* Before glibc 2.41, calloc bypasses the per-thread cache and takes the arena's lock. */
-void *memory_new(size_t size)
+static inline void *accept_block(void *data)
 {
-	void *data = size <= CACHED_MAX ? malloc(at_least_one(size)) : calloc(1, size);
-
 	if (!data)
 		check_refused("allocate memory", ENOMEM);
-	if (size <= CACHED_MAX)
-		memory_wipe(data, size); /* the compiler would merge malloc and memset into calloc */
 	count(data, 1);
 	return data;
 }
 
+/* Before glibc 2.41, calloc bypasses the per-thread cache and takes the arena's lock. */
+void *memory_new(size_t size)
+{
+	void *data = accept_block(size <= CACHED_MAX ? malloc(at_least_one(size)) : calloc(1, size));
+
+	if (size <= CACHED_MAX)
+		memory_wipe(data, size); /* the compiler would merge malloc and memset into calloc */
+	return data;
+}
+
+/* Most calls have no old block, and malloc is much shorter than the same case in realloc. */
 void *memory_resize(void *old, size_t size)
 {
+	if (!old)
+		return accept_block(malloc(at_least_one(size)));
 	count(old, -1);
-	void *data = realloc(old, at_least_one(size));
-
-	if (!data)
-		check_refused("allocate memory", ENOMEM);
-	count(data, 1);
-	return data;
+	return accept_block(realloc(old, at_least_one(size)));
 }
 
 void *memory_copy(const void *data, size_t size)

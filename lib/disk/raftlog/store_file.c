@@ -22,7 +22,6 @@
 
 #define ROOM_MIN (256 * 1024)   /* bytes; a disk with less than this is full */
 #define MAP_FIRST ((size_t)1 << 30)
-#define ROOM_LEFT ((uint64_t)16 << 20)   /* bytes that stay free on the disk for others */
 #define SMALL_VALUE_MAX 4096    /* bytes; LMDB frees the copy of a value that needs several pages */
 #define NODE_SIZE 32            /* bytes that a value takes in a page beside its content */
 #define CACHED_MAX (32 * 1024)  /* bytes of small values in one transaction; see renew_environment */
@@ -772,7 +771,7 @@ static bool has_room(const char *directory, uint64_t size)
 {
 	struct statvfs disk;
 
-	return statvfs(directory, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize >= size + ROOM_LEFT;
+	return statvfs(directory, &disk) == 0 && store_copy_fits(size, (uint64_t)disk.f_bavail * disk.f_frsize);
 }
 
 /* Transactions are counted anew in the copy, so it needs another tail. Writing that syncs the whole copy. */

@@ -111,6 +111,7 @@ int store_file_size(const struct store_file *file, struct store_size *out);
 /* Whether store_file_compact frees enough to be worth its time: at a start, or after a snapshot, when requests wait for it. */
 bool store_compacts_at_start(const struct store_size *size);
 bool store_compacts_while_running(const struct store_size *size);
+bool store_copy_fits(uint64_t size, uint64_t available); /* whether a copy leaves enough of the disk's free bytes to others */
 
 /*
  * Copies what the file holds into one without free pages, and puts that in its place. At any moment one of the two is whole

@@ -200,6 +200,13 @@ int store_file_size(const struct store_file *file, struct store_size *out)
 #define LATER_WASTE_MIN ((size_t)16 << 20)
 #define LATER_WASTE_TIMES 4              /* as many as there are pages in use */
 #define LATER_COPY_MAX ((size_t)64 << 20)
+#define ROOM_LEFT ((uint64_t)16 << 20)
+
+/* A nearly full disk needs the compaction most, so a small copy may take half of what is free. */
+bool store_copy_fits(uint64_t size, uint64_t available)
+{
+	return available >= size + ROOM_LEFT || available / 2 >= size;
+}
 
 /* The next snapshot needs as many free pages as are in use, so a long copy has to free more than that. */
 bool store_compacts_at_start(const struct store_size *size)

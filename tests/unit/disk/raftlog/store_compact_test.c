@@ -259,6 +259,15 @@ static void a_running_store_compacts_only_if_the_copy_is_short(void **state)
 	assert_false(store_compacts_while_running(&(struct store_size){.used = 64 * MIB + 1, .unused = 5000 * MIB}));
 }
 
+static void a_copy_leaves_16_mib_or_half_of_the_free_space(void **state)
+{
+	(void)state;
+	assert_true(store_copy_fits(MIB, 2 * MIB));
+	assert_false(store_copy_fits(MIB, 2 * MIB - 1));
+	assert_true(store_copy_fits(100 * MIB, 116 * MIB));
+	assert_false(store_copy_fits(100 * MIB, 116 * MIB - 1));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -268,6 +277,7 @@ int main(void)
 		cmocka_unit_test(a_start_compacts_a_small_file_if_half_is_free),
 		cmocka_unit_test(a_start_compacts_a_large_file_if_two_thirds_are_free),
 		cmocka_unit_test(a_running_store_compacts_only_if_the_copy_is_short),
+		cmocka_unit_test(a_copy_leaves_16_mib_or_half_of_the_free_space),
 	};
 
 	return cmocka_run_group_tests_name("store compact", tests, NULL, NULL);

@@ -233,7 +233,7 @@ static const char *describe_full(const struct remote *remote, char out[FULL_TEXT
 {
 	snprintf(out, FULL_TEXT_SIZE,
 		"%s '%s': each member that answered has reached a limit: %d watchers or %d clients of a group, "
-		"or %d watchers or %d connections in all",
+		"%d watchers or %d connections in all, or the connections that fit its memory limit",
 		remote->wanted.kind, remote->wanted.name, GROUP_WATCHERS_MAX, GROUP_CLIENTS_MAX, NODE_WATCHERS_MAX,
 		CONNECTIONS_MAX);
 	return out;

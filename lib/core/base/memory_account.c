@@ -24,6 +24,7 @@ struct memory_queue {
 struct memory_account {
 	size_t references; /* its owner and its queues */
 	uint64_t limit;
+	uint64_t pool_max; /* see memory_account_set_address_space */
 	uint64_t part[MEMORY_PARTS];
 	uint64_t (*gauge)(void);
 	struct id_table queues[CLAIM_PURPOSES]; /* struct memory_queue, by peer */
@@ -53,7 +54,7 @@ struct memory_account *memory_account_new(void)
 	struct memory_account *account = memory_new(sizeof *account);
 
 	account->references = 1;
-	account->limit = UINT64_MAX;
+	account->limit = account->pool_max = UINT64_MAX;
 	return account;
 }
 
@@ -102,6 +103,11 @@ static uint64_t buffers(const struct memory_account *account)
 		account->part[MEMORY_TRANSFERS];
 }
 
+void memory_account_set_address_space(struct memory_account *account, uint64_t left)
+{
+	account->pool_max = left / POOL_SHARE + buffers(account) / POOL_SHARE;
+}
+
 static bool is_limited(const struct memory_account *account)
 {
 	return account != NULL && account->limit != UINT64_MAX;
@@ -112,16 +118,25 @@ uint64_t memory_account_total(const struct memory_account *account)
 	return account != NULL ? kept(account) + account->part[MEMORY_VIEWS] + buffers(account) : 0;
 }
 
+static uint64_t left_for_buffers(const struct memory_account *account)
+{
+	return u64_less(account->limit, MEMORY_PROGRAM + kept(account) + account->part[MEMORY_VIEWS]);
+}
+
 uint64_t memory_account_pool(const struct memory_account *account)
 {
-	if (!is_limited(account))
-		return UINT64_MAX;
-	return u64_less(account->limit, MEMORY_PROGRAM + kept(account) + account->part[MEMORY_VIEWS]) / POOL_SHARE;
+	return is_limited(account) ? u64_min(left_for_buffers(account) / POOL_SHARE, account->pool_max) : UINT64_MAX;
 }
 
 uint64_t memory_account_room(const struct memory_account *account)
 {
 	return is_limited(account) ? u64_less(memory_account_pool(account), buffers(account)) : UINT64_MAX;
+}
+
+uint64_t memory_account_connections_max(const struct memory_account *account)
+{
+	return is_limited(account) ? u64_less(left_for_buffers(account), POOL_SHARE * MEMORY_HEADROOM) / MEMORY_SMALL
+				   : UINT64_MAX;
 }
 
 uint64_t memory_account_excess(const struct memory_account *account)

@@ -3,16 +3,23 @@
  *
  * A trim returns only whole pages. If much more than the account stays resident after one, that waste is charged as a fixed
  * cost, which lowers the budget, and the stores move their entries together. Further trims then measure what is left.
+ *
+ * A trim returns no address space. Under a resource limit, all gaps therefore shrink the buffer pool.
  */
 #include "io/runtime/runtime_internal.h"
 
 #include "core/base/backoff.h"
 #include "core/base/minmax.h"
+#include "io/os/memory_left.h"
 #include "node/node_memory.h"
 
 /* Fractions of the limit. */
 #define TOLERATED_SHARE 8 /* but at least MEMORY_HEADROOM */
 #define REPACK_SHARE 32 /* further waste that is worth another copy of all entries */
+
+#define GROWTH_MAX (UINT64_C(4) << 20) /* bytes of address space in one msec */
+#define MEASURE_EVERY 10000 /* msec, at least; a resource limit can change */
+#define REVIEW_SHARE 8 /* the logs get new shares after the pool has changed by this fraction */
 
 static const struct backoff trim_backoff = {.min = 250, .max = 30000, .growth_percent = 100};
 
@@ -37,6 +44,22 @@ static void measure_waste(struct runtime *runtime, msec now)
 	heap->trim_at = now + heap->trim_span;
 }
 
+static void measure_address_space(struct runtime *runtime, msec now)
+{
+	struct runtime_heap *heap = &runtime->memory.heap;
+	struct memory_account *account = node_memory_account(runtime->node);
+	uint64_t left = memory_left(UINT64_MAX);
+
+	heap->measure_at = now + 1 + (msec)u64_min(left / GROWTH_MAX, MEASURE_EVERY);
+	memory_account_set_address_space(account, left);
+	uint64_t pool = memory_account_pool(account);
+
+	if (u64_max(pool, heap->reviewed_pool) - u64_min(pool, heap->reviewed_pool) > pool / REVIEW_SHARE) {
+		heap->reviewed_pool = pool;
+		node_memory_review(runtime->node);
+	}
+}
+
 void runtime_heap_turn(struct runtime *runtime)
 {
 	struct runtime_heap *heap = &runtime->memory.heap;
@@ -50,4 +73,6 @@ void runtime_heap_turn(struct runtime *runtime)
 	heap->is_trimming = is_trimming && runtime->trim.is_running;
 	if (is_trimming && !runtime->trim.is_running)
 		measure_waste(runtime, now);
+	if (now >= heap->measure_at)
+		measure_address_space(runtime, now);
 }

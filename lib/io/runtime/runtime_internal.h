@@ -54,6 +54,8 @@ struct runtime_heap {
 	uint64_t repacked_at; /* the least waste since the last repack, in bytes */
 	msec trim_at, trim_span; /* of the next trim while there is waste */
 	bool is_trimming; /* at the last turn */
+	msec measure_at; /* of the address space */
+	uint64_t reviewed_pool; /* bytes, when such a measurement last changed the shares */
 };
 
 struct runtime_memory {

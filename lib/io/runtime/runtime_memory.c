@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "io/links/links.h"
 #include "io/quic/quic.h"
 #include "io/runtime/runtime_loads.h"
@@ -100,7 +101,7 @@ void runtime_memory_turn(struct runtime *runtime)
 	runtime_loads_review(runtime);
 	memory_claim_set(&runtime->memory.windows, held.window_growth);
 	quic_set_memory_room(quic, memory_account_room(account));
-	quic_limit_accepted(quic, memory_account_pool(account) < MEMORY_HEADROOM ? CONNECTIONS_MIN : SIZE_MAX);
+	quic_limit_accepted(quic, u64_max(memory_account_connections_max(account), CONNECTIONS_MIN));
 	runtime_heap_turn(runtime);
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
 		audit(account, runtime->memory.heap.waste.bytes);

@@ -47,6 +47,44 @@ static void kept_memory_shrinks_the_pool_and_buffers_fill_it(void **unused)
 	memory_claim_fini(&records); /* it outlives the owner */
 }
 
+static void the_pool_is_at_most_half_of_the_address_space_for_buffers(void **unused)
+{
+	struct memory_account *account = account_with_pool(40 * MB);
+	uint64_t connections = memory_account_connections_max(account);
+	struct memory_claim records;
+
+	(void)unused;
+	memory_claim_init(&records, account, CLAIM_RECORDS, NULL);
+	memory_claim_set(&records, 6 * MB);
+	memory_account_set_address_space(account, 10 * MB);
+	assert_int_equal(memory_account_pool(account), 8 * MB);
+	assert_int_equal(memory_account_room(account), 2 * MB);
+	assert_int_equal(memory_account_connections_max(account), connections);
+	assert_int_equal(memory_account_excess(account), 0);
+	memory_account_set_address_space(account, UINT64_MAX);
+	assert_int_equal(memory_account_pool(account), 40 * MB);
+	memory_claim_fini(&records);
+	memory_account_drop(account);
+}
+
+static void each_connection_needs_room_for_a_small_message(void **unused)
+{
+	struct memory_account *account = account_with_pool(MEMORY_HEADROOM + 250 * (uint64_t)MEMORY_SMALL);
+	struct memory_claim connections;
+
+	(void)unused;
+	memory_claim_init(&connections, account, CLAIM_CONNECTIONS, NULL);
+	assert_int_equal(memory_account_connections_max(account), 500);
+	memory_claim_set(&connections, 200 * (uint64_t)MEMORY_SMALL);
+	assert_int_equal(memory_account_connections_max(account), 300);
+	memory_claim_set(&connections, 600 * (uint64_t)MEMORY_SMALL);
+	assert_int_equal(memory_account_connections_max(account), 0);
+	memory_account_set_limit(account, UINT64_MAX);
+	assert_int_equal(memory_account_connections_max(account), UINT64_MAX);
+	memory_claim_fini(&connections);
+	memory_account_drop(account);
+}
+
 static void a_shared_blob_counts_once_until_its_last_reference(void **unused)
 {
 	struct memory_account *account = account_with_pool(40 * MB);
@@ -150,6 +188,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(kept_memory_shrinks_the_pool_and_buffers_fill_it),
+		cmocka_unit_test(the_pool_is_at_most_half_of_the_address_space_for_buffers),
+		cmocka_unit_test(each_connection_needs_room_for_a_small_message),
 		cmocka_unit_test(a_shared_blob_counts_once_until_its_last_reference),
 		cmocka_unit_test(the_audit_allows_8_mib_and_a_tenth),
 		cmocka_unit_test(a_full_pool_serves_each_queue_in_turns),

@@ -8,6 +8,7 @@
 #include "core/base/table.h"
 
 #define POOL_SHARE 2
+#define SPARE_SHARE 8 /* of a small limit: the address space that states leave to buffers */
 #define AUDIT_MARGIN (UINT64_C(8) << 20)
 #define AUDIT_SHARE 10
 
@@ -24,7 +25,7 @@ struct memory_queue {
 struct memory_account {
 	size_t references; /* its owner and its queues */
 	uint64_t limit;
-	uint64_t pool_max; /* see memory_account_set_address_space */
+	uint64_t usable; /* see memory_account_set_address_space */
 	uint64_t part[MEMORY_PARTS];
 	uint64_t (*gauge)(void);
 	struct id_table queues[CLAIM_PURPOSES]; /* struct memory_queue, by peer */
@@ -54,7 +55,7 @@ struct memory_account *memory_account_new(void)
 	struct memory_account *account = memory_new(sizeof *account);
 
 	account->references = 1;
-	account->limit = account->pool_max = UINT64_MAX;
+	account->limit = account->usable = UINT64_MAX;
 	return account;
 }
 
@@ -105,7 +106,7 @@ static uint64_t buffers(const struct memory_account *account)
 
 void memory_account_set_address_space(struct memory_account *account, uint64_t left)
 {
-	account->pool_max = left / POOL_SHARE + buffers(account) / POOL_SHARE;
+	account->usable = u64_min(left, UINT64_MAX - buffers(account)) + buffers(account);
 }
 
 static bool is_limited(const struct memory_account *account)
@@ -125,7 +126,7 @@ static uint64_t left_for_buffers(const struct memory_account *account)
 
 uint64_t memory_account_pool(const struct memory_account *account)
 {
-	return is_limited(account) ? u64_min(left_for_buffers(account) / POOL_SHARE, account->pool_max) : UINT64_MAX;
+	return is_limited(account) ? u64_min(left_for_buffers(account), account->usable) / POOL_SHARE : UINT64_MAX;
 }
 
 uint64_t memory_account_room(const struct memory_account *account)
@@ -137,6 +138,13 @@ uint64_t memory_account_connections_max(const struct memory_account *account)
 {
 	return is_limited(account) ? u64_less(left_for_buffers(account), POOL_SHARE * MEMORY_HEADROOM) / MEMORY_SMALL
 				   : UINT64_MAX;
+}
+
+uint64_t memory_account_growth_max(const struct memory_account *account)
+{
+	if (!is_limited(account))
+		return UINT64_MAX;
+	return u64_less(account->usable, u64_min(POOL_SHARE * MEMORY_HEADROOM, account->limit / SPARE_SHARE));
 }
 
 uint64_t memory_account_excess(const struct memory_account *account)

@@ -360,26 +360,51 @@ void allocator_end_turn(enum allocator_turn turn)
 	uv_mutex_unlock(&state->mutex);
 }
 
-/* ---- sparse blocks ---- */
+/* ---- large free areas ---- */
+
+/* Allocates blocks into a list until one has to be mapped, so the heap does not grow. Returns their bytes. */
+static uint64_t hold_areas(void ***held)
+{
+	const void *heap_end = sbrk(0);
+	uint64_t size = 0;
+	void **block;
+
+	set_mapping_threshold(SPARSE_MIN);
+	while ((block = malloc(SPARSE_MIN)) != NULL && is_in_heap(block, SPARSE_MIN, heap_end)) {
+		*block = (void *)*held;
+		*held = block;
+		size += SPARSE_MIN;
+	}
+	free((void *)block);
+	return size;
+}
+
+static void release_areas(void **held)
+{
+	free_blocks(&(struct allocator_trim){.blocks = held}, SIZE_MAX);
+	set_mapping_threshold(MAPPED_MIN);
+}
+
+/* It takes no turn, because the loop must not wait. At worst, a sparse block of another thread becomes resident. */
+uint64_t allocator_large_areas(void)
+{
+	void **held = NULL;
+	uint64_t size = hold_areas(&held);
+
+	release_areas(held);
+	return size;
+}
 
 /*
- * glibc maps a block only if no free area fits it, so all such areas are held meanwhile, in a list. Threads take turns, because
- * one would otherwise free those areas just before the other allocates.
+ * glibc maps a block only if no free area fits it, so all such areas are held meanwhile. Threads take turns, because one would
+ * otherwise free those areas just before the other allocates.
  */
 struct allocator_sparse allocator_sparse_begin(void)
 {
 	struct allocator_sparse sparse = {.is_active = allocator_can_double() && allocator_take_turn(TURN_SPARSE)};
-	const void *heap_end = sbrk(0);
-	void **block;
 
-	if (!sparse.is_active)
-		return sparse;
-	set_mapping_threshold(SPARSE_MIN);
-	while ((block = malloc(SPARSE_MIN)) != NULL && is_in_heap(block, SPARSE_MIN, heap_end)) {
-		*block = (void *)sparse.held;
-		sparse.held = block;
-	}
-	free((void *)block);
+	if (sparse.is_active)
+		(void)hold_areas(&sparse.held);
 	return sparse;
 }
 
@@ -387,7 +412,6 @@ void allocator_sparse_end(struct allocator_sparse sparse)
 {
 	if (!sparse.is_active)
 		return;
-	free_blocks(&(struct allocator_trim){.blocks = sparse.held}, SIZE_MAX);
-	set_mapping_threshold(MAPPED_MIN);
+	release_areas(sparse.held);
 	allocator_end_turn(TURN_SPARSE);
 }

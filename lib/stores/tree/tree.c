@@ -104,6 +104,8 @@ static void retire(struct tree_pool *pool, struct tree_node *node)
 
 void tree_sweep(struct tree_pool *pool, size_t most)
 {
+	uint64_t used = pool->used;
+
 	for (; most > 0 && pool->retired_count > 0; most--) {
 		struct tree_node *node = pool->retired[--pool->retired_count];
 
@@ -112,8 +114,9 @@ void tree_sweep(struct tree_pool *pool, size_t most)
 			retire(pool, tree_branch_of(node)->child[--node->used]);
 		node_drop(node);
 	}
+	pool->swept += used - pool->used;
 	if (pool->retired_count == 0)
-		pool->released_weight = 0;
+		pool->released_weight = pool->swept = 0;
 }
 
 /* Moves slots between nodes of one height, or inside one. The caller updates counts and references. */
@@ -592,6 +595,7 @@ void tree_fini(struct tree *tree)
 		uint64_t replaced = pool->replaced_weight - tree->replaced_before;
 
 		pool->released_weight = u64_min(u64_max(pool->released_weight, replaced), pool->released_weight + tree->weight);
+		pool->swept = 0; /* the new weight may lack what was swept */
 		tree_sweep(pool, pool->trees > 1 ? TREE_SWEEP_STEP : SIZE_MAX);
 	}
 	tree_pool_drop(tree->pool);

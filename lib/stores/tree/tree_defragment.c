@@ -56,15 +56,15 @@ static void sort_freed_blocks(void)
 	memory_free(block);
 }
 
-/* A sweep turns retired entries into unused slots, so the two overlap. */
 uint64_t tree_waste(const struct tree *tree)
 {
 	const struct tree_pool *pool = tree->pool;
 
 	if (pool == NULL)
 		return 0;
-	return u64_max(pool->retired_count > 0 ? pool->retired_weight + pool->released_weight : 0, pool->size - pool->used) +
-		pool->spare.count * SPARE_SIZE;
+	uint64_t unswept = pool->retired_count > 0 ? u64_less(pool->retired_weight + pool->released_weight, pool->swept) : 0;
+
+	return unswept + pool->size - pool->used + pool->spare.count * SPARE_SIZE;
 }
 
 bool tree_defragment(struct tree *tree)

@@ -36,6 +36,7 @@ struct tree_pool {
 	uint64_t retired_weight; /* bytes of cleared trees; 0 once they and their snapshots are freed */
 	uint64_t replaced_weight; /* bytes of all entries that were ever replaced while a snapshot held them */
 	uint64_t released_weight; /* bytes that ended snapshots may have held alone, until the sweep ends */
+	uint64_t swept; /* bytes of those two weights that the current sweep has turned into unused slots */
 	struct heap spare; /* the slabs that became empty while nodes were retired, by address */
 };
 

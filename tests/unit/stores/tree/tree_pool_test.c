@@ -370,6 +370,26 @@ static void a_discarded_tree_passes_on_the_weight_of_its_ended_snapshots(void **
 	tree_fini(&sweeper);
 }
 
+static void unused_slots_and_the_entries_of_an_ended_snapshot_both_count(void **state)
+{
+	struct tree tree = filled(200);
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i += 2)
+		tree_entry_drop(take(&tree, i));
+	struct tree snapshot = tree_snapshot(&tree);
+
+	for (uint32_t i = 3; i < COUNT; i += 2)
+		tree_entry_drop(take(&tree, i));
+	tree_fini(&snapshot);
+	assert_true(tree.pool->retired_count > 0);
+	while (tree.pool->retired_count > 0) {
+		assert_in_range(tree_waste(&tree), tree.pool->size - tree.weight, (uint64_t)COUNT * 400);
+		assert_true(tree_defragment(&tree));
+	}
+	tree_fini(&tree);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -386,6 +406,7 @@ int main(void)
 		cmocka_unit_test(the_long_entries_of_an_ended_snapshot_count_until_they_are_swept),
 		cmocka_unit_test(entries_that_two_snapshots_share_count_when_the_second_ends),
 		cmocka_unit_test(a_discarded_tree_passes_on_the_weight_of_its_ended_snapshots),
+		cmocka_unit_test(unused_slots_and_the_entries_of_an_ended_snapshot_both_count),
 #ifdef TREE_POOL_POISONS
 		cmocka_unit_test(the_address_sanitizer_sees_the_bounds_of_entries),
 #endif

@@ -2,22 +2,28 @@
 # A resource limit counts the gaps of the heap, which no trim returns.
 load helper
 
+rows() { # VALUE_SIZE
+	awk -v size="$1" 'BEGIN { for (value = "x"; length(value) < size;) value = value value
+		for (n = 0; n < 1e8 / size; n++) print size "-" n "\t" substr(value, 1, size) }'
+}
+
 # Loads rows until the budget is full, and then deletes 11 of every 12 of them.
 fill_and_thin() { # VALUE_SIZE
 	local status=0
-	seq -f "$1-%.0f"$'\t'"$(head -c "$1" /dev/zero | tr '\0' x)" $((50000000 / $1)) |
-		mosaik-map load s -w "$(scaled 20)" || status=$?
+	rows "$1" | mosaik-map load s -w "$(scaled 20)" || status=$?
 	[ "$status" = 75 ]
 	mosaik-map keys s | awk -v prefix="$1-" 'index($0, prefix) == 1 && NR % 12' >keys
 	mosaik-map del s - <keys || [ ! -s keys ]
 }
 
+load_refill() { mosaik-map load s <refill; }
+
 @test "values that outgrow the gaps of the heap are refused under ulimit -d, until the map is cleared" {
 	[ -z "$SANITIZED" ] || skip "sanitizers map terabytes"
-	ready prlimit --data=$((128 << 20)) mosaik-bootstrap -q --name host --data data --serve 'map s' >/dev/null
-	for size in 200 1500 6000 28000 120000; do fill_and_thin $size; done
+	ready prlimit --data=$((192 << 20)) mosaik-bootstrap -q --name host --data data --serve 'map s' >/dev/null
+	for size in 200 1500 6000 28000 120000 900000; do fill_and_thin $size; done
 	mosaik-map clear s
-	seq -f "key%.0f"$'\t'"$(printf %01000d 1)" 20000 >rows
-	eventually mosaik-map load s <rows
+	rows 1000 | head -n 20000 >refill
+	eventually load_refill
 	[ "$(mosaik-map len s)" = 20000 ]
 }

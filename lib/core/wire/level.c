@@ -16,6 +16,7 @@ static const struct level_row {
 	{"0.5", SKILL_GATE, SKILL_POSTS | SKILL_ORDER | SKILL_ABOUT, SKILL_BIT(62)},
 	{"0.6", SKILL_V0_6, 0, SKILL_BIT(60)},
 	{"0.7", SKILL_V0_7, 0, SKILL_BIT(59)},
+	{"0.8", SKILL_V0_8, 0, SKILL_BIT(58)},
 };
 
 #define LATEST ((unsigned)(sizeof levels / sizeof levels[0]) - 1)

@@ -44,6 +44,7 @@
 #define SKILL_ABOUT SKILL_BIT(29) /* protocol/streams.h: the messages DESCRIBE and ABOUT, and ORIGIN_LAST */
 #define SKILL_V0_6 SKILL_BIT(30) /* the node runs 0.6 or later: the messages and log commands that 0.6 added */
 #define SKILL_V0_7 SKILL_BIT(31) /* the same for 0.7 */
+#define SKILL_V0_8 SKILL_BIT(32) /* the same for 0.8 */
 
 /* Not a capability: the node has a data directory. level.c uses bit 62, and those from 60 downwards. */
 #define SKILL_DURABLE SKILL_BIT(61)

@@ -142,11 +142,14 @@ static void published_levels_keep_their_bits(void **unused)
 	assert_int_equal(level_capabilities(0), 0x11ffffff);
 	assert_int_equal(level_capabilities(1), 0x3fffffff);
 	assert_int_equal(level_capabilities(2), 0x7fffffff);
+	assert_int_equal(level_capabilities(3), 0xffffffff);
 	assert_int_equal(level_markers(2), 0x42000000);
 	assert_int_equal(level_markers(3), 0xc2000000);
+	assert_int_equal(level_markers(4), 0x1c2000000);
 	assert_int_equal(level_closed_bits(0) ^ level_closed_bits(1), SKILL_BIT(62));
 	assert_int_equal(level_closed_bits(1) ^ level_closed_bits(2), SKILL_BIT(60));
 	assert_int_equal(level_closed_bits(2) ^ level_closed_bits(3), SKILL_BIT(59));
+	assert_int_equal(level_closed_bits(3) ^ level_closed_bits(4), SKILL_BIT(58));
 }
 
 static void a_card_shows_the_level_of_its_release_and_of_its_groups(void **unused)

@@ -18,7 +18,7 @@ static const char *const map_examples[] = {
 };
 
 static const char *const set_examples[] = {
-	"mosaik-set serve online -T str &",
+	"mosaik-set serve online -T str --data ./online &",
 	"mosaik-set add online alice bob -w 10s",
 	"mosaik-set has online alice && echo yes",
 	NULL,
@@ -39,7 +39,7 @@ static const char *const cell_examples[] = {
 };
 
 static const char *const once_examples[] = {
-	"mosaik-once serve chief -T str &",
+	"mosaik-once serve chief -T str --data ./chief &",
 	"mosaik-once set chief \"$HOSTNAME\" -w 10s && echo elected",
 	"mosaik-once get chief",
 	NULL,

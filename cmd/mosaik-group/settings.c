@@ -12,6 +12,8 @@
 static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the group key from FILE (mosaik-key gen)"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
+	{0, "in-memory", OPTION_FLAG, FIELD(vote.in_memory, bool), NULL, "MOSAIK_IN_MEMORY",
+		"keep the log only in memory, unless --data is given"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new group with N members (default 1)"},
 	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a clean stop; needs --data"},
 	{0, "observer", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "replicate the log, but never vote"},
@@ -84,7 +86,7 @@ const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEO
 
 static const struct group_row subcommands[] = {
 	{{"join", "GROUP [-- CMD...]", "run a member: propose stdin, print the log",
-		.options = "data expect lan observer reluctant join-only keep-vote memory-limit quota snapshot-every keep wan while-leader sm-id require-ticket grace",
+		.options = "data in-memory expect lan observer reluctant join-only keep-vote memory-limit quota snapshot-every keep wan while-leader sm-id require-ticket grace",
 		.page = "Run a member of a group: propose the records on stdin, and print the committed\n"
 			"commands. With CMD, pass them to CMD, which is the group's state machine."},
 		join_run, GROUP_AND_MORE, true},

@@ -7,6 +7,7 @@ bats_require_minimum_version 1.5.0
 # shellcheck source=tests/sanitizers.bash
 source "${BASH_SOURCE[0]%/*}/../sanitizers.bash"
 export MOSAIK_HOST_CONFIG=/dev/null MOSAIK_SERVICE_DIR=/nonexistent # this machine may run the packaged service
+export MOSAIK_IN_MEMORY=1 # tests of the documentation and of the defaults unset it
 
 # Seconds that a bounded wait may take, longer under sanitizers and valgrind.
 scaled() { echo $(($1 * ${TEST_TIME_FACTOR:-1})); }

@@ -57,7 +57,8 @@ sit() {
 	mkfifo "$home.keys"
 	exec {fd}<>"$home.keys"
 	# What bats runs in the background ignores SIGINT, and Ctrl-C with it.
-	background env -u MOSAIK_NETWORK --default-signal=INT HOME="$home" MOSAIK_RUNTIME_DIR="$home/run" XDG_STATE_HOME="$home/state" \
+	background env -u MOSAIK_NETWORK -u MOSAIK_IN_MEMORY --default-signal=INT \
+		HOME="$home" MOSAIK_RUNTIME_DIR="$home/run" XDG_STATE_HOME="$home/state" \
 		MOSAIK_BIND="$bind" USER="${USER:-alice}" TERM=dumb READY="$mark_ready" MORE="$mark_more" \
 		script -qfc 'cd; stty -echo; PS1=$READY PS2=$MORE exec bash --norc --noprofile --noediting -i' "$home.screen" \
 		<"$home.keys" >/dev/null 2>&1

@@ -318,10 +318,6 @@ void participant_open(struct participant *participant, struct session *session, 
 
 	if (status != EXIT_YES)
 		exit(status);
-	if (options->on_stop == STOP_KEEPS_VOTE && !options->data)
-		usage_error("--keep-vote needs --data DIR: a replica in memory loses its vote when it stops");
-	if (options->on_stop == STOP_KEEPS_VOTE && options->preference == PREFER_OBSERVER)
-		usage_error("--keep-vote does not apply to a replica that never votes");
 	begin(participant, session, options);
 	if (how)
 		open_session(participant, how);
@@ -330,8 +326,6 @@ void participant_open(struct participant *participant, struct session *session, 
 		exit(status);
 	if (!options->over)
 		data_label_warn_missing(options->data);
-	if (!options->data && !options->is_lock_group && !session->common->quiet)
-		warn("%s '%s' is kept in memory only: use --data DIR to store it on disk", options->kind, options->name);
 }
 
 static void close_store(struct participant *participant)

@@ -102,8 +102,8 @@ struct participant {
 
 /*
  * Opens the session and joins the group, or ends the process with one line. Without -i the key is kept with the data,
- * because the promises stored there belong to one identity. Warns once if nothing is kept on disk, unless -q was
- * given. how: NULL if another participant has already opened the session.
+ * because the promises stored there belong to one identity.
+ * how: NULL if another participant has already opened the session.
  */
 void participant_open(struct participant *participant, struct session *session, const struct session_options *how,
 	const struct participant_options *options);

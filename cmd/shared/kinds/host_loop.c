@@ -199,6 +199,7 @@ void host_loop_open(struct host_loop *loop)
 	static const struct program program = {turn, deadline, on_signal};
 	const struct session_options how = {.common = loop->common, .program = &program, .self = loop, .closing = closing};
 
+	vote_settings_check(&loop->vote, loop->data);
 	if (loop->data)
 		needs_stores(loop->count);
 	for (size_t i = 0; i < loop->count; i++) {

@@ -1,5 +1,5 @@
 /*
- * vote_settings.h - the options of `serve` and `join` that decide when a replica is a voter.
+ * vote_settings.h - the options of `serve` and `join` that decide whether a replica votes, and how long its vote lasts.
  */
 #ifndef CMD_OPTIONS_VOTE_SETTINGS_H
 #define CMD_OPTIONS_VOTE_SETTINGS_H
@@ -7,8 +7,12 @@
 #include <stdbool.h>
 
 struct vote_settings {
-	bool never;   /* --reader, --observer */
+	bool never; /* --reader, --observer */
+	bool in_memory; /* --in-memory; --data overrides it */
 	bool is_kept; /* --keep-vote */
 };
+
+/* Exits with status 64 if the options conflict, or if a voter has no place for its data. data: --data, or NULL. */
+void vote_settings_check(const struct vote_settings *vote, const char *data);
 
 #endif

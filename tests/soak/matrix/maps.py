@@ -72,6 +72,6 @@ def start(nodes: Nodes) -> list[Flow]:
     hosts = nodes.cell.hosts
     replicas, writers = (hosts, hosts) if len(hosts) == 3 else (["a"], ["b"])
     for host in replicas:
-        nodes.start_daemon(host, "replica", ["mosaik-map", "serve", "conf", "--expect", str(len(replicas))])
+        nodes.start_daemon(host, "replica", ["mosaik-map", "serve", "conf", "--in-memory", "--expect", str(len(replicas))])
     flows: list[Flow] = [Writer(nodes, host, replicas) for host in writers]
     return flows if len(hosts) == 3 else [*flows, Watcher(nodes)]

@@ -1,0 +1,14 @@
+/* vote_settings.c - see vote_settings.h. */
+#include "cmd/shared/options/vote_settings.h"
+
+#include "cmd/shared/options/options.h"
+
+void vote_settings_check(const struct vote_settings *vote, const char *data)
+{
+	if (vote->is_kept && !data)
+		usage_error("--keep-vote needs --data DIR: a replica in memory loses its vote when it stops");
+	if (vote->is_kept && vote->never)
+		usage_error("--keep-vote does not apply to a replica that never votes");
+	if (!data && !vote->in_memory && !vote->never)
+		usage_error("add --data DIR to keep the data on disk, or --in-memory if a stop may lose it");
+}

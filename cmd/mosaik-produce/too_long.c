@@ -38,12 +38,7 @@ bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const s
 	struct blob **batch, uint64_t *count)
 {
 	enum error error = record_reader_batch(reader, batch, count);
-	const char *member = record_reader_take_unknown_member(reader);
 
-	if (member)
-		warn("the member \"%s\" is dropped, because -j sends only \"data\" or \"data_b64\"; "
-		     "omit -j to send whole lines",
-			member);
 	too_long_warn(record_reader_long(reader), record_reader_where(reader), warned);
 	if (error == ERROR_FRAME_TOO_LARGE)
 		too_long_report(settings, record_reader_where(reader));

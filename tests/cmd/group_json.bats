@@ -39,6 +39,8 @@ echoes() { # a machine that answers with what it was asked
 	[ "$output" = $'{"index":1,"result":"build 17"}\n{"index":2,"result":"{\\"data\\":\\"x\\"}"}' ]
 	run -0 mosaik-group propose -F null -j g - < <(printf 'a\0')
 	[ "$output" = '{"index":3,"result":"a"}' ]
+	run -65 mosaik-group propose -j g - <<<'{"id":7,"data":"x"}'
+	[[ $output == *'the member "id" would be dropped'* ]]
 	run -0 mosaik-group propose -j g - <<<'{"data":"x"}'
 	[ "$output" = '{"index":4,"result":"x"}' ]
 	run -65 mosaik-group propose -j g - <<<'build 17'

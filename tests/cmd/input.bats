@@ -186,17 +186,17 @@ interrupted() {
 	[ "$(cat out)" = $'one is done\ntwo is done' ]
 }
 
-@test "produce -j warns once of members that it drops, but not of those that consume -j prints" {
+@test "produce -j refuses members that it would drop, but not those that consume -j prints" {
 	printf '{"id":%s,"type":"paid","data":"ann"}\n' 7 8 >events
 	for mode in '--enqueue --data d s' '--min-consumers 0 s' '--min-consumers 0 s t'; do
 		# shellcheck disable=SC2086  # the words are arguments
-		run -0 mosaik-produce -j $mode < <(jq -c '.stream = "s"' events)
-		[ "$(grep -c 'is dropped' <<<"$output")" = 1 ]
-		[[ $output == *'the member "id" is dropped'* ]]
+		run -65 mosaik-produce -j $mode < <(jq -c '.stream = "s"' events)
+		[[ $output == *'line 1: the member "id" would be dropped'*'jq -c'* ]]
 	done
+	jq -c '{data}' events | mosaik-produce -j --enqueue --data d s
 	background mosaik-produce --data d --linger inf s </dev/null
 	mosaik-consume -j -c 2 -W "$(scaled 60)" s >printed
 	run -0 mosaik-produce -j --enqueue --data copy s <printed
-	[[ $output != *dropped* ]]
+	[ "$(jq -r .data printed)" = $'ann\nann' ]
 	mosaik-produce -h | grep -e '--json .*only the member "data"'
 }

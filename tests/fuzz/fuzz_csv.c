@@ -3,7 +3,6 @@
  */
 #include "core/base/check.h"
 #include "cmd/shared/values/values_csv.h"
-#include "cmd/shared/values/values_members.h"
 #include "cmd/shared/formats/csv.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -47,6 +46,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		check_quoting(buffer_bytes(&text));
 	buffer_fini(&text);
 	check_entry(bytes_of(data, size));
-	(void)values_members_of(bytes_of(data, size), PART_VALUE, 0);
 	return 0;
 }

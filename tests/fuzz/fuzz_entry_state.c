@@ -3,25 +3,41 @@
  */
 #include "core/base/check.h"
 #include "cmd/shared/values/values_state.h"
+#include "cmd/shared/values/values_members.h"
+#include "stores/values/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static bool read_state(enum collection_kind kind, struct bytes line, struct entry_state *out)
+{
+	char problem[VALUES_PROBLEM_SIZE];
+	struct entry_members members;
+	struct document_fault fault;
+	struct buffer object = {0};
+	bool is_valid = document_read(line, DOCUMENT_AS_GIVEN, &object, &fault);
+
+	values_members_find(buffer_bytes(&object), &members);
+	(void)values_members_check(kind, &members, problem);
+	is_valid = is_valid && values_state_read(kind, members.value[MEMBER_STATE], out, problem) == OK;
+	buffer_fini(&object);
+	return is_valid;
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct bytes rest = bytes_of(data, size);
-	char problem[VALUES_PROBLEM_SIZE];
 	struct entry_state state, again;
 	struct buffer line = {0};
-	bool is_dropped;
 
 	while (rest.size > 0 && export_next_state(&rest, &state))
 		ASSERT(state.phase <= ENTRY_FAILED);
-	if (values_state_read(COLLECTION_PQUEUE, bytes_of(data, size), &state, &is_dropped, problem) != OK)
+	(void)read_state(COLLECTION_MAP, bytes_of(data, size), &state);
+	if (!read_state(COLLECTION_PQUEUE, bytes_of(data, size), &state))
 		return 0;
 	buffer_append(&line, bytes_of_text("{\"key\":1"));
 	values_state_add(COLLECTION_PQUEUE, &state, &line);
 	buffer_append(&line, bytes_of_text("}"));
-	ASSERT(values_state_read(COLLECTION_PQUEUE, buffer_bytes(&line), &again, &is_dropped, problem) == OK);
+	ASSERT(read_state(COLLECTION_PQUEUE, buffer_bytes(&line), &again));
 	ASSERT(again.phase == state.phase && again.attempts == state.attempts);
 	buffer_fini(&line);
 	return 0;

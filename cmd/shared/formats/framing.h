@@ -70,11 +70,6 @@ bool record_reader_is_at_boundary(const struct record_reader *reader);   /* it i
  */
 MUST_CHECK enum error record_reader_batch(struct record_reader *reader, struct blob **batch, uint64_t *count);
 const char *record_reader_where(const struct record_reader *reader);
-/*
- * Returns the name of the first JSON member that was dropped and that the json framing never writes. It is returned only once;
- * otherwise the result is NULL. The name is borrowed, keeps its escapes, and may be truncated.
- */
-const char *record_reader_take_unknown_member(struct record_reader *reader);
 
 /* Records over record_max so far that did not end the reading; record_reader_where() tells of the last one. */
 struct long_records {

@@ -52,12 +52,10 @@ struct record_reader {
 	struct buffer decoded;         /* the record that was found in it, */
 	bool is_decoded;               /* unless it was taken */
 	struct buffer *streams;        /* json: see record_reader_collect_streams; NULL: the member is ignored */
-	enum { UNKNOWN_MEMBER_NONE, UNKNOWN_MEMBER_FOUND, UNKNOWN_MEMBER_REPORTED } unknown_member;
-	char unknown_name[64];         /* json: see record_reader_take_unknown_member */
 	enum error failed;             /* a mistake in it, for every further call */
 	uint64_t records;              /* returned so far */
 	uint64_t offset;               /* position of `start` in the whole input */
-	char where[160];
+	char where[256];
 };
 
 framing_scan framing_scan_lines, framing_scan_null, framing_scan_whole, framing_scan_u32, framing_scan_cbor,

@@ -5,38 +5,104 @@
  *
  * The member is "data" if the bytes are UTF-8, and "data_b64" otherwise, so that every record survives a trip through
  * text unchanged. What is written can be read back. The members that say where a record came from are then ignored: a
- * consumer learns that from the network, not from the data.
+ * consumer learns that from the network, not from the data. Any other member is refused, because it would be dropped.
  */
 #include "cmd/shared/formats/framing_internal.h"
 
-#include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/base64.h"
 #include "core/base/check.h"
+#include "core/base/text.h"
 #include "cmd/shared/formats/jsontext.h"
 #include "node/node.h"
 #include "io/os/stdio.h"
 #include "streams/records/resume_cursor.h"
 #include "stores/values/document.h"
-#include "core/wire/json_scan.h"
 
 #define ESCAPE_SLICE (PEN_ROOM / JSONTEXT_ESCAPED_MAX)
 #define BASE64_SLICE (PEN_ROOM / 4 * 3)   /* a multiple of 3, so that slices join without padding */
 #define OTHER_MEMBERS_MAX 65536           /* bytes that a line may hold besides its record */
+#define SHOWN_NAME_MAX 48                 /* bytes of a member's name in a message */
 #define NUMBERS_MAX 160                   /* length of the text around "cursor", "seq" and "ts" */
 
 /* ---- reading ---- */
 
-/* Decodes the member that holds the record into reader->decoded. object: in the stored form of document.h. */
-static enum error decode_member(struct record_reader *reader, struct bytes object)
-{
-	struct bytes data, base64;
-	bool is_text = document_member(object, "data", &data);
+/* The objects with a record that mosaik prints: `consume -j`, `group log -j`, and the gateway's `read`. */
+enum { FROM_CONSUME = 1, FROM_LOG = 2, FROM_GATEWAY = 4, FROM_ANY = 7 };
 
-	if (is_text == document_member(object, "data_b64", &base64))
+static const struct {
+	const char *name;
+	unsigned printed;      /* by these */
+	unsigned always;       /* an object without it is not from these */
+} printed_members[] = {
+	{"from", FROM_CONSUME, FROM_CONSUME},
+	{"seq", FROM_CONSUME | FROM_GATEWAY, FROM_CONSUME | FROM_GATEWAY},
+	{"run", FROM_CONSUME | FROM_GATEWAY, FROM_GATEWAY},
+	{"produced", FROM_CONSUME | FROM_GATEWAY, FROM_GATEWAY},
+	{"ts", FROM_CONSUME, 0},
+	{"host", FROM_CONSUME, 0},
+	{"cursor", FROM_CONSUME, 0},
+	{"origin", FROM_CONSUME, 0},
+	{"origin_host", FROM_CONSUME, 0},
+	{"certified_host", FROM_CONSUME, 0},
+	{"certified_source", FROM_CONSUME, 0},
+	{"again", FROM_CONSUME, 0},
+	{"status", FROM_CONSUME, 0},
+	{"index", FROM_LOG, FROM_LOG},
+	{"term", FROM_LOG, FROM_LOG},
+	{"proposer", FROM_LOG, 0},
+	{"session", FROM_LOG, 0},
+};
+
+#define PRINTED_MEMBERS (sizeof printed_members / sizeof printed_members[0])
+
+struct record_members {
+	struct bytes data, base64, stream;   /* JSON; empty: absent */
+	struct bytes dropped;                /* the name of a member that may be the user's data; data is NULL if there is none */
+};
+
+/* object: in the stored form of document.h. */
+static struct record_members find_members(struct bytes object)
+{
+	struct record_members members = {0};
+	struct bytes name, value;
+	unsigned printers = FROM_ANY, present = 0;
+
+	while (document_next_member(&object, &name, &value)) {
+		size_t i = 0;
+
+		if (text_is(name, "data")) {
+			members.data = value;
+		} else if (text_is(name, "data_b64")) {
+			members.base64 = value;
+		} else if (text_is(name, "stream")) {
+			members.stream = value;
+		} else {
+			while (i < PRINTED_MEMBERS && !text_is(name, printed_members[i].name))
+				i++;
+			if (printers != 0)
+				members.dropped = name;
+			printers &= i < PRINTED_MEMBERS ? printed_members[i].printed : 0;
+			present |= 1u << i;
+		}
+	}
+	for (size_t i = 0; present != 0 && i < PRINTED_MEMBERS; i++)
+		if (!(present & 1u << i))
+			printers &= ~printed_members[i].always;
+	if (printers != 0)
+		members.dropped = bytes_of(NULL, 0);
+	return members;
+}
+
+/* Decodes the member that holds the record into reader->decoded. */
+static enum error decode_member(struct record_reader *reader, const struct record_members *members)
+{
+	struct bytes data = members->data, base64 = members->base64;
+	bool is_text = data.size > 0;
+
+	if (is_text == (base64.size > 0))
 		return framing_fail(reader, ERROR_MALFORMED, "needs one of the members \"data\" and \"data_b64\"");
 	if ((is_text ? data : base64).data[0] != '"')
 		return framing_fail(reader, ERROR_MALFORMED, "\"%s\" is not a string", is_text ? "data" : "data_b64");
@@ -55,13 +121,12 @@ void record_reader_collect_streams(struct record_reader *reader, struct buffer *
 	reader->streams = names;
 }
 
-static enum error decode_stream(struct record_reader *reader, struct bytes object)
+static enum error decode_stream(struct record_reader *reader, struct bytes member)
 {
 	struct buffer *names = reader->streams;
 	size_t start = names->size;
-	struct bytes member;
 
-	if (!document_member(object, "stream", &member))
+	if (member.size == 0)
 		return framing_fail(reader, ERROR_MALFORMED, "needs the member \"stream\"");
 	if (!document_text(member, names) || names->size == start || memchr(names->data + start, 0, names->size - start)) {
 		names->size = start;
@@ -71,35 +136,6 @@ static enum error decode_stream(struct record_reader *reader, struct bytes objec
 	if (reader->decoded.size > reader->record_max && reader->on_long != LONG_CUT)
 		names->size = start;   /* the record will not be returned */
 	return OK;
-}
-
-/* Skips the next token of a valid object. Returns NULL, or why the format refuses that token. */
-static const char *skip_token(struct json_scan *scan)
-{
-	const uint8_t *from = scan->at;
-	uint8_t escaped[4];
-	bool has_nul = false;
-
-	if (*from >= '0' && *from <= '9') {
-		(void)json_number(scan);
-		return isinf(strtod((const char *)from, NULL)) ? "a number is too large" : NULL;   /* a delimiter follows */
-	}
-	if (*scan->at++ != '"')
-		return NULL;
-	while (!json_take_here(scan, '"'))
-		if (*scan->at++ == '\\')
-			has_nul |= json_escape(scan, escaped) == 1 && escaped[0] == '\0';
-	return has_nul && json_take(scan, ':') ? "the name of a member contains a NUL" : NULL;
-}
-
-static enum error check_tokens(struct record_reader *reader, struct bytes object)
-{
-	struct json_scan scan = {object.data, object.data + object.size};
-	const char *fault = NULL;
-
-	while (!fault && scan.at < scan.end)
-		fault = skip_token(&scan);
-	return fault ? framing_fail(reader, ERROR_MALFORMED, "%s (column %td)", fault, scan.at - object.data) : OK;
 }
 
 /* Returns how many bytes at the start of the text are valid UTF-8. */
@@ -113,38 +149,22 @@ static size_t utf8_prefix(struct bytes text)
 	return valid;
 }
 
-/* Whether the writer below can produce this member. It writes "status" only in a reply, beside "seq". */
-static bool is_known_member(struct bytes object, struct bytes name)
+static enum error decode_object(struct record_reader *reader, struct bytes object)
 {
-	static const char *const known[] = {"data", "data_b64", "stream", "from", "host", "seq", "ts", "again", "produced",
-		"origin", "origin_host", "certified_host", "certified_source", "run", "cursor"};
+	struct record_members members = find_members(object);
+	struct bytes name = members.dropped;
+	enum error error = decode_member(reader, &members);
 
-	for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-		if (bytes_equal(name, bytes_of_text(known[i])))
-			return true;
-	return bytes_equal(name, bytes_of_text("status")) && document_member(object, "seq", &(struct bytes){0});
-}
-
-static void find_unknown_member(struct record_reader *reader, struct bytes object)
-{
-	struct bytes rest = object, name, value;
-
-	while (reader->unknown_member == UNKNOWN_MEMBER_NONE && document_next_member(&rest, &name, &value)) {
-		if (is_known_member(object, name))
-			continue;
-		if (name.size >= sizeof reader->unknown_name)
-			name.size = utf8_prefix(bytes_of(name.data, sizeof reader->unknown_name - 1));
-		memcpy(reader->unknown_name, name.data, name.size);
-		reader->unknown_member = UNKNOWN_MEMBER_FOUND;
-	}
-}
-
-const char *record_reader_take_unknown_member(struct record_reader *reader)
-{
-	if (reader->unknown_member != UNKNOWN_MEMBER_FOUND)
-		return NULL;
-	reader->unknown_member = UNKNOWN_MEMBER_REPORTED;
-	return reader->unknown_name;
+	if (error != OK)
+		return error;
+	if (name.data)
+		return framing_fail(reader, ERROR_MALFORMED,
+			"the member \"%.*s\" would be dropped; %s, or select the record with jq -c '{%sdata}'",
+			(int)utf8_prefix(bytes_of(name.data, name.size < SHOWN_NAME_MAX ? name.size : SHOWN_NAME_MAX)),
+			(const char *)name.data,
+			reader->streams ? "send whole objects with jq -c '{stream, data: tojson}'" : "omit -j to send whole lines",
+			reader->streams ? "stream, " : "");
+	return reader->streams ? decode_stream(reader, members.stream) : OK;
 }
 
 static enum error decode(struct record_reader *reader, struct bytes text)
@@ -160,13 +180,7 @@ static enum error decode(struct record_reader *reader, struct bytes text)
 	else if (stored.data[0] != '{')
 		error = framing_fail(reader, ERROR_MALFORMED, "not a JSON object");
 	else
-		error = check_tokens(reader, text);
-	if (error == OK)
-		error = decode_member(reader, buffer_bytes(&stored));
-	if (error == OK && reader->streams)
-		error = decode_stream(reader, buffer_bytes(&stored));
-	if (error == OK)
-		find_unknown_member(reader, buffer_bytes(&stored));
+		error = decode_object(reader, buffer_bytes(&stored));
 	buffer_fini(&stored);
 	return error;
 }

@@ -4,12 +4,42 @@
 #include "cmd/shared/options/tag_list.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "cmd/shared/formats/text_in.h"
 #include "core/base/text.h"
 #include "node/node.h"
 
+#define NO_BREAK_SPACE "\xC2\xA0"
+
 _Static_assert(ENTRY_NAME_MAX == 256 && NODE_LISTED_MAX == 1024, "the messages name these limits");
+
+/* Returns the size of the blank at the front, or 0. */
+static size_t blank_size(struct bytes text)
+{
+	if (text_starts_with(text, NO_BREAK_SPACE))
+		return strlen(NO_BREAK_SPACE);
+	return text_starts_with(text, " ") || text_starts_with(text, "\t");
+}
+
+/* Returns the line without its comment and the surrounding blanks. */
+static struct bytes tag_of(struct bytes line)
+{
+	struct bytes tag = bytes_of(line.data, 0);
+	bool follows_blank = true;
+
+	while (line.size > 0 && !(follows_blank && line.data[0] == '#')) {
+		size_t blank = blank_size(line), size = blank > 0 ? blank : 1;
+
+		follows_blank = blank > 0;
+		line = bytes_of(line.data + size, line.size - size);
+		if (!follows_blank)
+			tag.size = (size_t)(line.data - tag.data);
+		else if (tag.size == 0)
+			tag.data = line.data;
+	}
+	return tag;
+}
 
 /* Returns the problem, or NULL. */
 static const char *add_line(struct bytes line, struct word_list *tags)
@@ -17,8 +47,8 @@ static const char *add_line(struct bytes line, struct word_list *tags)
 	struct id id;
 
 	(void)text_skip(&line, TEXT_BOM); /* concatenated files have several */
-	line = text_trim(line, TEXT_SPACE);
-	if (line.size == 0 || line.data[0] == '#')
+	line = tag_of(line);
+	if (line.size == 0)
 		return NULL;
 	if (!text_is_printable(line))
 		return "a tag must be UTF-8 without tabs or other control characters";

@@ -1,8 +1,8 @@
 /*
  * tag_list.h - parses the file of --tag-file.
  *
- * Each line is one tag, without its surrounding blanks. Blank lines and lines that start with # are ignored. The text is
- * UTF-8, or UTF-16 with a byte-order mark; lines end with LF, CR LF or CR.
+ * Each line is one tag, without its surrounding blanks, which include no-break spaces. A # at the start of a line or after a
+ * blank begins a comment. The text is UTF-8, or UTF-16 with a byte-order mark; lines end with LF, CR LF or CR.
  */
 #ifndef CMD_TAG_LIST_H
 #define CMD_TAG_LIST_H

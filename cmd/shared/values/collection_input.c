@@ -20,7 +20,6 @@
 #include "core/base/text.h"
 #include "core/base/table.h"
 #include "cmd/shared/values/field.h"
-#include "cmd/shared/values/unused_members.h"
 #include "cmd/shared/values/values_csv.h"
 #include "cmd/shared/values/values_members.h"
 #include "cmd/shared/values/values_state.h"
@@ -38,15 +37,11 @@ enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
 
 /* What is taken as it stands, although it may be a mistake. Each is told once. */
 enum input_doubt {
-	DOUBT_COLUMNS,
 	DOUBT_SEPARATOR,
-	DOUBT_SEVERAL,
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
 	DOUBT_ARRAY,
 	DOUBT_ENTRY,
-	DOUBT_MEMBERS,
-	DOUBT_STATE,
 	DOUBT_OPEN_QUOTE,
 	DOUBT_REPEATED_KEY,
 	DOUBTS
@@ -74,9 +69,8 @@ struct collection_input {
 	struct number_table keys; /* checksums; see count_key */
 	bool is_told[DOUBTS];
 	unsigned warned;  /* see field_warn */
-	struct unused_members unused;
-	struct buffer object; /* of the last JSON entry; see values_read_object */
-	uint64_t held;    /* the line of a once's value, which waits for the end of the input; 0: none */
+	struct entry_object object; /* of the last JSON entry */
+	uint64_t held;    /* the line of the value of a cell or once, which waits for the end of the input; 0: none */
 	struct entry_state state; /* of the last entry */
 };
 
@@ -105,8 +99,7 @@ void collection_input_close(struct collection_input *input)
 		return;
 	feed_close(input->feed);
 	text_feed_close(input->text);
-	unused_members_fini(&input->unused);
-	buffer_fini(&input->object);
+	buffer_fini(&input->object.text);
 	number_table_fini(&input->keys);
 	memory_free(input);
 }
@@ -135,6 +128,11 @@ static enum part first_part(const struct collection_input *input)
 static bool is_alone(const struct collection_input *input)
 {
 	return input->shape.kind != COLLECTION_MAP && input->shape.kind != COLLECTION_PQUEUE;
+}
+
+static bool holds_one_value(const struct collection_input *input)
+{
+	return input->kind == COLLECTION_CELL || input->kind == COLLECTION_ONCE;
 }
 
 /* ---- what is wrong ---- */
@@ -442,57 +440,32 @@ static bool may_be_ls(const struct collection_input *input)
 	       type_size(input->shape.type[first_part(input)]) == 0;
 }
 
-/* Returns false if reading the object as an entry may drop members of a value that `ls` printed. */
-static bool check_members(struct collection_input *input, struct bytes record)
+static bool read_object(struct collection_input *input, struct bytes record, struct buffer part[PARTS],
+	char problem[VALUES_PROBLEM_SIZE])
 {
-	enum values_members members =
-		may_be_ls(input) ? values_members_of(record, first_part(input), input->count) : VALUES_MEMBERS_EXACT;
-	bool has_lines = text_in_has_json_lines(text_feed_text(input->text));
+	const struct entry_members *members = &input->object.members;
 
-	if (members == VALUES_MEMBERS_FOREIGN && has_lines)
+	if (values_read_object(&input->shape, record, part, &input->object, problem) != OK)
 		return false;
-	if (has_lines && may_be_ls(input) && input->count > 0 && record.data[0] != '{')
-		tell(input, DOUBT_MEMBERS,
-			"is a bare value, but earlier lines were read as lines of dump; --format ls keeps whole lines");
-	if (members != VALUES_MEMBERS_EXACT)
-		tell(input, DOUBT_MEMBERS,
-			"is read as a line of dump, and its other members are dropped; --format ls keeps whole lines");
-	return true;
-}
-
-static enum feed_status read_state(struct collection_input *input, struct bytes record)
-{
-	char problem[VALUES_PROBLEM_SIZE];
-	bool is_dropped = false;
-
-	if (!input->has_keys && values_state_read(input->kind, record, &input->state, &is_dropped, problem) != OK)
-		return refuse(input, problem);
-	if (is_dropped)
-		tell(input, DOUBT_STATE, "has a member \"mosaik\" of another kind of store, which is ignored");
-	return FEED_RECORD;
+	return input->object.text.size == 0 || (values_members_check(input->kind, members, problem) &&
+		(input->has_keys || values_state_read(input->kind, members->value[MEMBER_STATE], &input->state, problem) == OK));
 }
 
 static enum feed_status read_json(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
 {
-	char problem[VALUES_PROBLEM_SIZE];
+	char problem[VALUES_PROBLEM_SIZE] = "it is a bare value, but earlier lines were read as lines of dump";
 	enum part first = first_part(input);
-	enum error error = is_alone(input) && record.size > 0 && record.data[0] != '{'
-				   ? values_read_alone(&input->shape, first, record, &part[first], problem)
-				   : values_read_object(&input->shape, record, part, &input->object, problem);
+	bool is_valid = false;
 
-	if (error != OK && may_be_ls(input))
-		return refuse_with_advice(input, problem, "if ls printed these lines, use --format ls");
-	if (error != OK)
-		return refuse(input, problem);
-	if (check_members(input, record)) {
-		unused_members_warn(&input->unused, &(struct json_entry){.kind = input->kind, .object = buffer_bytes(&input->object),
-			.line = input->line, .index = input->count});
-		buffer_clear(&input->object);
-		return read_state(input, record);
-	}
-	snprintf(problem, sizeof problem, "it has members besides \"%s\", so it could come from ls or from dump",
-		values_part_name(first));
-	return refuse_with_advice(input, problem, "--format ls keeps the whole line, --format dump only that member");
+	input->state = (struct entry_state){0};
+	if (!is_alone(input) || record.size == 0 || record.data[0] == '{')
+		is_valid = read_object(input, record, part, problem);
+	else if (!may_be_ls(input) || input->count == 0 || !text_in_has_json_lines(text_feed_text(input->text)))
+		is_valid = values_read_alone(&input->shape, first, record, &part[first], problem) == OK;
+	if (is_valid)
+		return FEED_RECORD;
+	return may_be_ls(input) ? refuse_with_advice(input, problem, "to load each line whole, as ls prints it, use --format ls")
+				: refuse(input, problem);
 }
 
 /* Returns whether a first row that fits the types could still be a header. */
@@ -557,12 +530,11 @@ static enum feed_status take(struct collection_input *input, struct bytes record
 		report("entry", NULL, "line %" PRIu64 ": %s", input->line, limit);
 		return FEED_BAD;
 	}
-	if (input->count > 0 && input->kind == COLLECTION_ONCE) {
-		report("entry", NULL, "line %" PRIu64 " is a second value, but a once holds one value; " WHOLE_INPUT, input->line);
+	if (input->count > 0 && holds_one_value(input)) {
+		report("entry", NULL, "line %" PRIu64 " is a second value, but a %s holds one value; " WHOLE_INPUT, input->line,
+			collection_kind_name(input->kind));
 		return FEED_BAD;
 	}
-	if (input->count > 0 && input->kind == COLLECTION_CELL)
-		tell(input, DOUBT_SEVERAL, "is a second value, but a cell holds one value: only the last remains; " WHOLE_INPUT);
 	if (collection_has(input->shape.kind, PART_KEY))
 		count_key(input, buffer_bytes(&part[PART_KEY]));
 	if (input->count++ == 0)
@@ -657,14 +629,32 @@ static bool has_tab_header(struct collection_input *input, struct bytes row)
 	return true;
 }
 
-static void doubt_columns(struct collection_input *input, struct bytes row)
+/* Returns false, after an error message, if the row has text in a column that the header does not select. */
+static bool check_columns(const struct collection_input *input, struct bytes row)
 {
-	char unused[VALUES_SHOWN_SIZE], text[VALUES_PROBLEM_SIZE];
+	char unused[VALUES_SHOWN_SIZE], problem[VALUES_PROBLEM_SIZE];
 
-	if (input->is_told[DOUBT_COLUMNS] || !values_csv_find_unused(&input->csv, row, unused))
-		return;
-	snprintf(text, sizeof text, "has columns that are not loaded: %s", unused);
-	tell(input, DOUBT_COLUMNS, text);
+	if (!values_csv_find_unused(&input->csv, row, unused))
+		return true;
+	snprintf(problem, sizeof problem, "it has columns that would be dropped: %s", unused);
+	(void)refuse_with_advice(input, problem, "remove them, for example with cut(1)");
+	return false;
+}
+
+/* The same for a header that does not select the columns. */
+static bool check_header(const struct collection_input *input, struct bytes row)
+{
+	struct values_csv plain = values_csv_new(&input->shape, input->form == FORM_CSV ? input->csv.separator : '\t');
+
+	if (text_has(row, '\r') && !text_has(row, '\n'))
+		report("entry", NULL, "line %" PRIu64 " is the header, but has rows after a CR; save the file with LF or CR LF",
+			input->line);
+	else if (values_csv_has_misplaced_name(&plain, row))
+		report("entry", NULL, "line %" PRIu64 " is a header with names in another order than the store's; name every column "
+			"as dump does, or read by position with 'tail -n +2' in place of --header", input->line);
+	else
+		return true;
+	return false;
 }
 
 /* A title above a table fills only its first column. */
@@ -672,13 +662,8 @@ static void doubt_header(struct collection_input *input, struct bytes row)
 {
 	struct csv_fields fields = {.rest = row, .separator = input->form == FORM_CSV ? input->csv.separator : '\t'};
 	struct buffer text = {0};
-	struct values_csv plain = values_csv_new(&input->shape, fields.separator);
 	size_t names = 0;
 
-	if (text_has(row, '\r'))
-		tell(input, DOUBT_NAMES, "is skipped as the header, with the rows after its CR; save the file with LF or CR LF");
-	if (values_csv_has_misplaced_name(&plain, row))
-		tell(input, DOUBT_NAMES, "is a header with names in another order, but the columns are read by position");
 	while (csv_next_field(&fields, &text))
 		names += text.size > 0;
 	buffer_fini(&text);
@@ -714,10 +699,10 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 		if (!input->has_rows && (is_header || !is_alone(input)))
 			is_header |= values_csv_use_header(&input->csv, row);
 	}
+	if (input->csv.has_names ? !check_columns(input, row) : is_header && !check_header(input, row))
+		return ROW_BAD;
 	if (is_header && !input->csv.has_names)
 		doubt_header(input, row);
-	if (input->csv.has_names)
-		doubt_columns(input, row);
 	input->has_rows |= is_header;
 	return is_header ? ROW_SKIP : ROW_TAKE;
 }
@@ -801,7 +786,7 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 	}
 }
 
-/* A once cannot be corrected, so its value is returned only when no second one can follow. */
+/* The value is returned only when no second one can follow, so that a refused input changes nothing. */
 static enum feed_status next_sole_entry(struct collection_input *input, struct buffer part[PARTS])
 {
 	enum feed_status status;
@@ -819,7 +804,7 @@ enum feed_status collection_input_next(struct collection_input *input, struct bu
 {
 	if (input->feed)
 		return next_key(input, part);
-	return input->kind == COLLECTION_ONCE ? next_sole_entry(input, part) : next_entry(input, part);
+	return holds_one_value(input) ? next_sole_entry(input, part) : next_entry(input, part);
 }
 
 void collection_input_summarize(const struct collection_input *input)

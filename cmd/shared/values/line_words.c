@@ -122,6 +122,10 @@ bool line_words_read(struct line_words *words, size_t n, enum part part, struct 
 		doubts |= field_doubts_of_line(field.raw) & FIELD_ESCAPE;
 	if ((doubts & FIELD_QUOTES) && part != PART_VALUE && !words->has_tabs)
 		return line_words_refuse(words, n, "is in quotes: the " QUOTES_ADVICE);
+	/* It would become a key, or make a value of each word after it. */
+	if ((doubts & FIELD_SYNTAX) && !words->has_tabs && (part == PART_KEY || (part == PART_VALUE && n + 1 < words->count)))
+		return line_words_refuse(words, n,
+			"looks like an option or a comment: if it is data, separate the words with TABs");
 	words->doubts |= doubts;
 	return true;
 }

@@ -49,9 +49,10 @@ void values_entry_open(const struct collection_shape *shape, const struct bytes 
  */
 MUST_CHECK enum error values_read_entry(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
 	char problem[VALUES_PROBLEM_SIZE]);
-/* The same, and replaces *object with the line in the form of document.h. It may be left empty if there are no other members. */
+/* The same, and replaces *object, so that the caller can check the other members. */
+struct entry_object;   /* values_members.h */
 MUST_CHECK enum error values_read_object(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
-	struct buffer *object, char problem[VALUES_PROBLEM_SIZE]);
+	struct entry_object *object, char problem[VALUES_PROBLEM_SIZE]);
 /* Reads a JSON value that stands for one part alone: a string says what a text would say. */
 MUST_CHECK enum error values_read_alone(const struct collection_shape *shape, enum part which, struct bytes json,
 	struct buffer *out, char problem[VALUES_PROBLEM_SIZE]);

@@ -3,51 +3,114 @@
  */
 #include "cmd/shared/values/values_members.h"
 
-#include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "cmd/shared/values/values.h"
+#include "core/base/text.h"
+#include "stores/collections/change.h"
 #include "stores/values/document.h"
 
-/* In stored form, an object has no blanks. So its size shows whether it has members besides those that were found. */
-static size_t member_size(struct bytes object, const char *name, struct bytes *value)
+#define NAME(text) {(const uint8_t *)(text), sizeof(text) - 1}
+
+static const struct bytes names[ENTRY_MEMBERS] = {
+	[MEMBER_PART + PART_PRIORITY] = NAME("priority"),
+	[MEMBER_PART + PART_KEY] = NAME("key"),
+	[MEMBER_PART + PART_VALUE] = NAME("value"),
+	[MEMBER_PART_B64 + PART_PRIORITY] = NAME("priority_b64"),
+	[MEMBER_PART_B64 + PART_KEY] = NAME("key_b64"),
+	[MEMBER_PART_B64 + PART_VALUE] = NAME("value_b64"),
+	[MEMBER_STATE] = NAME("mosaik"),
+	[MEMBER_INDEX] = NAME("index"),
+	[MEMBER_REVISION] = NAME("revision"),
+	[MEMBER_OP] = NAME("op"),
+	[MEMBER_VERSION] = NAME("version"),
+	[MEMBER_LAST] = NAME("last"),
+	[MEMBER_CURSOR] = NAME("cursor"),
+	[MEMBER_TRY] = NAME("try"),
+	[MEMBER_HOST] = NAME("host"),
+	[MEMBER_HOST_B64] = NAME("host_b64"),
+	[MEMBER_STATUS] = NAME("status"),
+	[MEMBER_FAILED_AT] = NAME("failed_at"),
+	[MEMBER_LEASE] = NAME("lease"),
+	[MEMBER_TOKEN] = NAME("token"),
+	[MEMBER_VALID_MS] = NAME("valid_ms"),
+};
+
+void values_members_find(struct bytes object, struct entry_members *out)
 {
-	return document_member(object, name, value) ? strlen(name) + strlen("\"\":,") + value->size : 0;
+	struct bytes name, value;
+
+	*out = (struct entry_members){0};
+	while (document_next_member(&object, &name, &value)) {
+		size_t member = 0;
+
+		while (member < ENTRY_MEMBERS && !bytes_equal(name, names[member]))
+			member++;
+		if (member < ENTRY_MEMBERS)
+			out->value[member] = value;
+		else if (!out->foreign.data)
+			out->foreign = name;
+	}
 }
 
-static enum values_members classify(struct bytes object, enum part part, uint64_t index)
+static bool is_count(struct bytes json)
 {
-	static const char *const known[] = {"priority", "priority_b64", "key", "key_b64", "value", "value_b64", "index",
-		"version", "op", "mosaik"};
-	size_t size = strlen("{") + member_size(object, values_part_name(part), &(struct bytes){0});
-	struct bytes value;
-	char text[32];
+	uint64_t number;
 
-	snprintf(text, sizeof text, "%s_b64", values_part_name(part));
-	size += member_size(object, text, &value);
-	size += member_size(object, "mosaik", &value);
-	snprintf(text, sizeof text, "%" PRIu64, index);
-	if (document_member(object, "index", &value) && bytes_equal(value, bytes_of_text(text)))
-		size += member_size(object, "index", &value);
-	if (size == object.size)
-		return VALUES_MEMBERS_EXACT;
-	size = strlen("{");
-	for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-		size += member_size(object, known[i], &value);
-	return size == object.size ? VALUES_MEMBERS_KNOWN : VALUES_MEMBERS_FOREIGN;
+	return text_number(text_trim(json, "\""), UINT64_MAX, &number);
 }
 
-enum values_members values_members_of(struct bytes json, enum part part, uint64_t index)
+/* Names such as "version" and "status" are common in users' data, so they count only beside the member that is printed with them. */
+static bool is_printed(enum collection_kind kind, const struct entry_members *members, size_t member)
 {
-	enum values_members members = VALUES_MEMBERS_EXACT;
-	struct document_fault fault;
-	struct buffer object = {0};
+	if (member < MEMBER_STATE)
+		return collection_has(kind, (enum part)(member % PARTS));
+	if (member == MEMBER_INDEX || member == MEMBER_REVISION)
+		return kind == (member == MEMBER_INDEX ? COLLECTION_VEC : COLLECTION_MAP) && is_count(members->value[member]);
+	if (member >= MEMBER_TRY)
+		return kind == COLLECTION_PQUEUE && members->value[MEMBER_TRY].size > 0;
+	return member == MEMBER_STATE || members->value[MEMBER_OP].size > 0;
+}
 
-	if (json.size == 0 || !memchr(json.data, ',', json.size))
-		return members;
-	if (document_read(json, DOCUMENT_AS_GIVEN, &object, &fault) && object.data[0] == '{')
-		members = classify(buffer_bytes(&object), part, index);
-	buffer_fini(&object);
-	return members;
+static bool refuse_member(enum collection_kind kind, struct bytes name, char problem[VALUES_PROBLEM_SIZE])
+{
+	char shown[VALUES_SHOWN_SIZE];
+	bool has_ttls = kind == COLLECTION_MAP || kind == COLLECTION_SET;
+	const char *remedy = "see mosaik-formats(7) for the exports of Consul and etcd";
+
+	if (has_ttls && text_starts_with(name, "ttl"))
+		remedy = "write a TTL as \"mosaik\":{\"ttl_ms\":N}";
+	else if (kind != COLLECTION_MAP)
+		remedy = NULL;
+	values_quote(name, shown);
+	snprintf(problem, VALUES_PROBLEM_SIZE, "its member \"%s\" would be dropped (select members with jq -c '{%s%s%s}'%s%s)",
+		shown, kind == COLLECTION_PQUEUE ? "priority, " : "",
+		!collection_has(kind, PART_KEY)            ? ""
+			: collection_has(kind, PART_VALUE) ? "key, "
+							   : "key",
+		collection_has(kind, PART_VALUE) ? "value" : "", remedy ? "; " : "", remedy ? remedy : "");
+	return false;
+}
+
+/* A line of `watch` is an entry only if its change creates one. */
+static bool check_op(enum collection_kind kind, struct bytes op, char problem[VALUES_PROBLEM_SIZE])
+{
+	const char *creating = change_name(kind == COLLECTION_VEC ? CHANGE_INSERT : CHANGE_PUT);
+	char shown[VALUES_SHOWN_SIZE];
+
+	if (op.size == 0 || text_is(text_trim(op, "\""), creating))
+		return true;
+	values_quote(op, shown);
+	snprintf(problem, VALUES_PROBLEM_SIZE,
+		"its \"op\" is %s, which would be ignored (select lines with jq -c 'select(.op == \"%s\")')", shown, creating);
+	return false;
+}
+
+bool values_members_check(enum collection_kind kind, const struct entry_members *members, char problem[VALUES_PROBLEM_SIZE])
+{
+	if (members->foreign.data)
+		return refuse_member(kind, members->foreign, problem);
+	for (size_t member = 0; member < ENTRY_MEMBERS; member++)
+		if (members->value[member].size > 0 && !is_printed(kind, members, member))
+			return refuse_member(kind, names[member], problem);
+	return check_op(kind, members->value[MEMBER_OP], problem);
 }

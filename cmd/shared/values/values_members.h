@@ -1,21 +1,51 @@
 /*
- * values_members.h - distinguishes a line of `dump` from a JSON object that is itself a value.
+ * values_members.h - sorts the members of a JSON entry in one pass, and finds those that `load` would drop.
  *
- * For a store whose entries have one part, `dump` prints {"value":21} and `ls` prints the value alone, which may be
- * {"sensor":"t1","value":21}. Reading the second as an entry would drop a member.
+ * A store accepts its own parts, "mosaik" (values_state.h), and what its verbs print beside an entry, such as "revision". Any
+ * other member may be data, as in {"sensor":"t1","value":21}.
  */
 #ifndef CMD_VALUES_MEMBERS_H
 #define CMD_VALUES_MEMBERS_H
 
-#include "stores/collections/collection.h"
+#include "cmd/shared/values/values.h"
 
-enum values_members {
-	VALUES_MEMBERS_EXACT,            /* only the part, and possibly this index or "mosaik"; or not a JSON object */
-	VALUES_MEMBERS_KNOWN,            /* also members that `dump`, `tail` or `watch` print for some store */
-	VALUES_MEMBERS_FOREIGN           /* also members that none of them prints */
+/* The first members are in the order of enum part. */
+enum entry_member {
+	MEMBER_PART,
+	MEMBER_PART_B64 = MEMBER_PART + PARTS,
+	MEMBER_STATE = MEMBER_PART_B64 + PARTS,
+	MEMBER_INDEX,
+	MEMBER_REVISION,
+	MEMBER_OP,
+	MEMBER_VERSION,
+	MEMBER_LAST,
+	MEMBER_CURSOR,
+	MEMBER_TRY,
+	MEMBER_HOST,
+	MEMBER_HOST_B64,
+	MEMBER_STATUS,
+	MEMBER_FAILED_AT,
+	MEMBER_LEASE,
+	MEMBER_TOKEN,
+	MEMBER_VALID_MS,
+	ENTRY_MEMBERS
 };
 
-/* Classifies the members of an object that is read as `part` of the entry with this index. */
-enum values_members values_members_of(struct bytes json, enum part part, uint64_t index);
+/* Everything points into the object. */
+struct entry_members {
+	struct bytes value[ENTRY_MEMBERS]; /* JSON; empty: absent */
+	struct bytes foreign; /* the name of the first other member; data is NULL if there is none */
+};
+
+struct entry_object {
+	struct buffer
+		text; /* in the stored form of values/document.h. Empty: the line has only its parts, and `members` is unset */
+	struct entry_members members;
+};
+
+/* object: in the stored form of values/document.h. */
+void values_members_find(struct bytes object, struct entry_members *out);
+/* Returns false, with the reason and a remedy in `problem`, if a store of this kind would drop or misread a member. */
+bool values_members_check(enum collection_kind kind, const struct entry_members *members, char problem[VALUES_PROBLEM_SIZE]);
 
 #endif

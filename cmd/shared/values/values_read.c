@@ -10,9 +10,8 @@
 #include "core/base/base64.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/values/values_line.h"
+#include "cmd/shared/values/values_members.h"
 #include "stores/values/document.h"
-
-#define NAME_MAX_SIZE 24
 
 /* ---- why not ---- */
 
@@ -92,17 +91,16 @@ enum error values_read_alone(const struct collection_shape *shape, enum part whi
 	return status;
 }
 
-static enum error read_member(struct bytes object, enum part part, enum type type, struct buffer *out,
+static enum error read_member(const struct entry_members *members, enum part part, enum type type, struct buffer *out,
 	char problem[VALUES_PROBLEM_SIZE])
 {
 	const char *name = values_part_name(part);
-	char name_base64[NAME_MAX_SIZE], shown[VALUES_SHOWN_SIZE];
-	struct bytes value = {0}, base64 = {0};
+	char shown[VALUES_SHOWN_SIZE];
+	struct bytes value = members->value[MEMBER_PART + part], base64 = members->value[MEMBER_PART_B64 + part];
 	struct buffer text = {0};
-	bool has_value = document_member(object, name, &value), is_fine;
+	bool has_value = value.size > 0, is_fine;
 
-	snprintf(name_base64, sizeof name_base64, "%s_b64", name);
-	if (document_member(object, name_base64, &base64) == has_value) {
+	if ((base64.size > 0) == has_value) {
 		snprintf(problem, VALUES_PROBLEM_SIZE, "it has %s \"%s\"", has_value ? "two members for" : "no member", name);
 		return ERROR_MALFORMED;
 	}
@@ -122,23 +120,24 @@ static enum error read_member(struct bytes object, enum part part, enum type typ
 }
 
 enum error values_read_object(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
-	struct buffer *object, char problem[VALUES_PROBLEM_SIZE])
+	struct entry_object *object, char problem[VALUES_PROBLEM_SIZE])
 {
 	struct document_fault fault = {0};
 	enum error status = OK;
 
-	buffer_clear(object);
+	buffer_clear(&object->text);
 	if (values_line_read(shape, line, part))
 		return OK;
-	if (!document_read(line, DOCUMENT_AS_GIVEN, object, &fault) || object->data[0] != '{') {
+	if (!document_read(line, DOCUMENT_AS_GIVEN, &object->text, &fault) || object->text.data[0] != '{') {
 		snprintf(problem, VALUES_PROBLEM_SIZE, "it is not a JSON object%s%s", fault.what ? ": " : "",
 			fault.what ? fault.what : "");
-		status = ERROR_MALFORMED;
+		return ERROR_MALFORMED;
 	}
+	values_members_find(buffer_bytes(&object->text), &object->members);
 	for (unsigned i = 0; i < PARTS && status == OK; i++) {
 		buffer_clear(&part[i]);
 		if (collection_has(shape->kind, (enum part)i))
-			status = read_member(buffer_bytes(object), (enum part)i, shape->type[i], &part[i], problem);
+			status = read_member(&object->members, (enum part)i, shape->type[i], &part[i], problem);
 	}
 	return status;
 }
@@ -146,9 +145,9 @@ enum error values_read_object(const struct collection_shape *shape, struct bytes
 enum error values_read_entry(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
 	char problem[VALUES_PROBLEM_SIZE])
 {
-	struct buffer object = {0};
+	struct entry_object object = {0};
 	enum error status = values_read_object(shape, line, part, &object, problem);
 
-	buffer_fini(&object);
+	buffer_fini(&object.text);
 	return status;
 }

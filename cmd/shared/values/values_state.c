@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cmd/shared/formats/json_put.h"
+#include "core/base/text.h"
 #include "stores/collections/lease.h"
 #include "stores/values/document.h"
 
@@ -36,21 +37,16 @@ void values_state_add(enum collection_kind kind, const struct entry_state *state
 	json_put_close(out, "}");
 }
 
-/* An absent member leaves *out unchanged. */
-static bool read_number(struct bytes object, const char *name, uint64_t most, uint64_t *out, char problem[VALUES_PROBLEM_SIZE])
+static bool read_number(struct bytes name, struct bytes text, uint64_t most, uint64_t *out, char problem[VALUES_PROBLEM_SIZE])
 {
 	struct buffer stored = {0};
-	struct bytes text;
-	bool is_valid;
+	bool is_valid = type_from_text(TYPE_U64, text, &stored) == OK && bytes_get_be64(stored.data) <= most;
 
-	if (!document_member(object, name, &text))
-		return true;
-	is_valid = type_from_text(TYPE_U64, text, &stored) == OK && bytes_get_be64(stored.data) <= most;
 	if (is_valid)
 		*out = bytes_get_be64(stored.data);
 	else
-		snprintf(problem, VALUES_PROBLEM_SIZE, "\"%s\" in \"mosaik\" must be a whole number from 0 to %" PRIu64, name,
-			most);
+		snprintf(problem, VALUES_PROBLEM_SIZE, "\"%.*s\" in \"mosaik\" must be a whole number from 0 to %" PRIu64,
+			(int)name.size, (const char *)name.data, most);
 	buffer_fini(&stored);
 	return is_valid;
 }
@@ -58,61 +54,75 @@ static bool read_number(struct bytes object, const char *name, uint64_t most, ui
 static bool read_phase(struct bytes name, enum entry_phase *out, char problem[VALUES_PROBLEM_SIZE])
 {
 	for (unsigned i = 0; i <= ENTRY_FAILED; i++) {
-		if (bytes_equal(name, bytes_of_text(job_states[i]))) {
+		if (text_is(name, job_states[i])) {
 			*out = (enum entry_phase)i;
 			return true;
 		}
 	}
-	snprintf(problem, VALUES_PROBLEM_SIZE, "\"state\" in \"mosaik\" must be ready, running, delayed, failed or leased");
+	snprintf(problem, VALUES_PROBLEM_SIZE, "\"state\" in \"mosaik\" must be ready, running, delayed or failed");
 	return false;
 }
 
-static bool read_state(enum collection_kind kind, struct bytes object, struct entry_state *out, bool *is_dropped,
-	char problem[VALUES_PROBLEM_SIZE])
+static bool refuse_member(struct bytes name, char problem[VALUES_PROBLEM_SIZE])
 {
-	struct bytes name = bytes_of_text(job_states[ENTRY_PLAIN]);
-	struct entry_state job = {0}, key = {0};
-	uint64_t attempts = 0, ttl = UINT64_MAX;
-	bool has_leases = kind == COLLECTION_MAP || kind == COLLECTION_SET;
+	char shown[VALUES_SHOWN_SIZE];
 
-	if (object.data[0] != '{') {
-		snprintf(problem, VALUES_PROBLEM_SIZE, "its member \"mosaik\" is not an object");
+	values_quote(name, shown);
+	snprintf(problem, VALUES_PROBLEM_SIZE,
+		"\"%s\" in \"mosaik\" would be dropped (remove the state with jq -c 'del(.mosaik)')", shown);
+	return false;
+}
+
+static bool read_job_member(struct bytes name, struct bytes value, struct entry_state *out, char problem[VALUES_PROBLEM_SIZE])
+{
+	uint64_t attempts;
+
+	if (text_is(name, "state"))
+		return read_phase(value, &out->phase, problem);
+	if (text_is(name, "delay_ms"))
+		return read_number(name, value, LEASE_TTL_MAX, &out->left, problem);
+	if (!text_is(name, "attempts"))
+		return refuse_member(name, problem);
+	if (!read_number(name, value, UINT32_MAX, &attempts, problem))
 		return false;
-	}
-	if (document_member(object, "state", &name) && bytes_equal(name, bytes_of_text(LEASED)))
-		key.phase = ENTRY_LEASED;
-	else if (!read_phase(name, &job.phase, problem))
-		return false;
-	if (!read_number(object, "attempts", UINT32_MAX, &attempts, problem) ||
-		!read_number(object, "delay_ms", LEASE_TTL_MAX, &job.left, problem) ||
-		!read_number(object, "ttl_ms", LEASE_TTL_MAX, &ttl, problem))
-		return false;
-	job.attempts = (uint32_t)attempts;
-	if (ttl != UINT64_MAX)
-		key.left = ttl > 0 ? ttl : 1; /* 0 would mean that the key never expires */
-	*is_dropped = (!has_leases && (key.phase != ENTRY_PLAIN || key.left > 0)) ||
-		(kind != COLLECTION_PQUEUE && (job.phase != ENTRY_PLAIN || job.attempts > 0 || job.left > 0));
-	if (has_leases || kind == COLLECTION_PQUEUE)
-		*out = has_leases ? key : job;
+	out->attempts = (uint32_t)attempts;
 	return true;
 }
 
-enum error values_state_read(enum collection_kind kind, struct bytes line, struct entry_state *out, bool *is_dropped,
+static bool read_key_member(struct bytes name, struct bytes value, struct entry_state *out, char problem[VALUES_PROBLEM_SIZE])
+{
+	if (text_is(name, "state") && text_is(value, LEASED)) {
+		out->phase = ENTRY_LEASED;
+		return true;
+	}
+	if (!text_is(name, "ttl_ms"))
+		return refuse_member(name, problem);
+	if (!read_number(name, value, LEASE_TTL_MAX, &out->left, problem))
+		return false;
+	out->left += out->left == 0; /* 0 would mean that the key never expires */
+	return true;
+}
+
+enum error values_state_read(enum collection_kind kind, struct bytes json, struct entry_state *out,
 	char problem[VALUES_PROBLEM_SIZE])
 {
-	struct document_fault fault;
-	struct buffer object = {0};
-	struct bytes member;
+	struct bytes name, value;
 	bool is_valid = true;
 
 	*out = (struct entry_state){0};
-	*is_dropped = false;
-	/* Most lines have no such member, and need not be parsed again. */
-	if (line.size == 0 || !memmem(line.data, line.size, "\"mosaik\"", strlen("\"mosaik\"")))
+	if (json.size == 0 || text_is(json, "null"))
 		return OK;
-	if (document_read(line, DOCUMENT_AS_GIVEN, &object, &fault) &&
-		document_member(buffer_bytes(&object), "mosaik", &member) && !bytes_equal(member, bytes_of_text("null")))
-		is_valid = read_state(kind, member, out, is_dropped, problem);
-	buffer_fini(&object);
+	if (json.data[0] != '{') {
+		snprintf(problem, VALUES_PROBLEM_SIZE, "its member \"mosaik\" is not an object");
+		return ERROR_BAD_TEXT;
+	}
+	while (is_valid && document_next_member(&json, &name, &value)) {
+		if (kind == COLLECTION_PQUEUE)
+			is_valid = read_job_member(name, value, out, problem);
+		else if (kind == COLLECTION_MAP || kind == COLLECTION_SET)
+			is_valid = read_key_member(name, value, out, problem);
+		else
+			is_valid = refuse_member(name, problem);
+	}
 	return is_valid ? OK : ERROR_BAD_TEXT;
 }

@@ -15,10 +15,10 @@
 void values_state_add(enum collection_kind kind, const struct entry_state *state, struct buffer *out);
 
 /*
- * Reads the member from a JSON object. Without it, *out is all zero. Unknown members inside it are ignored, and so are those
- * that this kind of store cannot keep; the latter set *is_dropped. ERROR_BAD_TEXT: `problem` has the reason.
+ * Reads the member's value, which is in the stored form of values/document.h. If it is empty or null, *out is all zero.
+ * ERROR_BAD_TEXT: it is invalid, or has a member that this kind of store would drop; `problem` has the reason.
  */
-MUST_CHECK enum error values_state_read(enum collection_kind kind, struct bytes line, struct entry_state *out, bool *is_dropped,
+MUST_CHECK enum error values_state_read(enum collection_kind kind, struct bytes json, struct entry_state *out,
 	char problem[VALUES_PROBLEM_SIZE]);
 
 #endif

@@ -25,7 +25,7 @@ refuses() {
 	warning=$first loads '"a, ""b""",17\r\nc\\d,4\r\n' "$listing"
 	warning=$first loads '\xef\xbb\xbf"a, ""b""";17;;\n;;;\nc\\d;4;;' "$listing"
 	warning=${first/1/2} loads 'sep=|\r\na, "b"|17\r\nc\\d|4\r\n' "$listing"
-	loads 'Value,Note,Key\n17,,"a, ""b"""\n4,x,c\\d\n' "$listing" -q
+	loads 'Value,,Key\n17,,"a, ""b"""\n4,,c\\d\n' "$listing" -q
 	loads 'name,age\n"a, ""b""",17\nc\\d,4\n' "$listing" --header
 	loads 'name\tage\r\na, "b"\t17\r\nc\\d\t4\r\n' "$listing" --header --separator tab
 	loads 'name\tage\nb\t4\n' $'b\t4' --header
@@ -73,7 +73,7 @@ refuses() {
 	replicas vec v a -- -T json
 	printf '%s\n' '{"sensor":"t1","value":21}' '{"value":60}' '{"other":1}' >events
 	run -65 mosaik-vec load v <events
-	[[ $output = *'members besides "value"'*'--format ls'*'line 1'* ]]
+	[[ $output = *'"sensor" would be dropped'*'--format ls'*'line 1'* ]]
 	mosaik-vec load v --format ls <events
 	mosaik-vec ls v | cmp - events
 	mosaik-vec dump v >dumped
@@ -83,12 +83,15 @@ refuses() {
 	[ -z "$output" ]
 	mosaik-vec ls v | cmp - events
 	run -65 mosaik-vec load v < <(head -n 1 dumped && head -n 1 events)
-	run -0 mosaik-vec load v <<<'{"key":"k","value":1}'
-	[[ $output = *"its other members are dropped"* ]]
-	run -0 mosaik-vec load v <<<$'{"value":1}\n2'
-	[[ $output = *"line 2 is a bare value"* ]]
+	for value in '{"key":"k","value":1}' '{"version":2,"value":1}' '{"index":"DAX","value":1}'; do
+		run -65 mosaik-vec load v <<<"$value"
+		[[ $output = *"would be dropped"* ]]
+	done
+	run -65 mosaik-vec load v <<<$'{"value":1}\n2'
+	[[ $output = *"it is a bare value"*"line 2"* ]]
 	mosaik-vec clear v
-	head -n 1 events | mosaik-vec load v --format dump
+	run -65 mosaik-vec load v --format dump <events
+	head -n 1 events | jq -c '{value}' | mosaik-vec load v
 	[ "$(mosaik-vec ls v)" = 21 ]
 	replicas set s b -- -T str
 	run -65 mosaik-set load s <<<'{"key":"a","owner":"b"}'
@@ -102,28 +105,55 @@ warns() {
 	[ "$(mosaik-map ls m)" = "$4" ]
 }
 
-@test "load names the headers, columns, members and escapes that change what it stores" {
+@test "load names the headers and escapes that change what it stores" {
 	replicas map m a
 	warns load 'value\tkey\n1\ta\n' 'read as a header' $'a\t1'
 	loads 'value\tkey\n' $'value\tkey' --format ls
-	warns load 'value,name\n1,a\n' 'names in another order' $'1\ta' --header
-	warns load 'key\tttl\tvalue\tnote\na\t5\t1\t\n' 'not loaded: ttl, note' $'a\t1'
-	warns load 'key,value,\na,1,x\n' 'line 2 has columns that are not loaded: x' $'a\t1'
 	warns load 'key,value\na,1\nkey,value\n' 'line 3 looks like a header' $'a\t1\nkey\tvalue'
-	warns load '{"key":"a","value":"0","x":1}\n{"key":"a","value":"1","x":1,"ttl":9}' 'line 2 has the member "ttl"' $'a\t1'
-	[ "${#lines[@]}" = 2 ]
-	warns load '[{"key":"a","value":"1","mosaik":{"expires":9}}]' 'member "expires"' $'a\t1'
 	warns load 'a\tD:\\\x74mp\n' 'read as an escape' $'a\tD:\\tmp'
 	warns load 'a\t"x, y"\n' 'field in quotes' $'a\t"x, y"'
 }
 
-@test "of several values, a cell keeps the last and warns, and a once stores none" {
+@test "load refuses the columns and members that it would drop or misread" {
+	replicas map m a
+	refuses 'key\tttl\tvalue\tnote\na\t5\t1\t\n' 'would be dropped: ttl, note'
+	refuses 'key,value,\na,1,x\n' 'would be dropped: x'
+	refuses 'value,name\n1,a\n' 'names in another order' --header
+	refuses 'name\tcity\ra\t1\nb\t2\n' 'rows after a CR' --header
+	refuses '{"key":"a","value":"1","ttl":9}' '"mosaik":{"ttl_ms":N}'
+	refuses '[{"key":"a","flags":0,"value":"MTI="}]' "\"flags\" would be dropped (select members with jq -c '{key, value}'"
+	refuses '{"key":"a","value":"1","status":"new"}' '"status" would be dropped' --format dump
+	refuses '[{"key":"a","value":"1","mosaik":{"expires":9}}]' '"expires" in "mosaik" would be dropped'
+	[ "$(mosaik-map len m)" = 0 ]
+	replicas set s b
+	run -65 mosaik-set load s <<<'{"version":7,"op":"remove","key":"a"}'
+	[[ $output = *'"op" is "remove"'* ]]
+	[ "$(mosaik-set len s)" = 0 ]
+}
+
+@test "load accepts the members that a store prints beside its entries" {
+	replicas map m a
+	mosaik-map put m a 1
+	mosaik-map ls m -j -o key,value,revision >listed
+	mosaik-map watch m --initial -c 1 -j -o version,op,key,value,revision,last,cursor >watched
+	loads "$(cat listed)" $'a\t1'
+	loads "$(cat watched)" $'a\t1'
+	replicas pqueue q b
+	mosaik-pqueue load q <<<'{"priority":1,"key":"a","value":"1","mosaik":{"state":"failed","attempts":1}}'
+	mosaik-pqueue ls q --failed -j >failed
+	mosaik-pqueue clear q
+	run -0 mosaik-pqueue load q <failed
+	[ "$output$(mosaik-pqueue ls q)" = $'1\ta\t1' ]
+}
+
+@test "of several values, a cell or once stores none" {
 	mkfifo silence
 	replica once o b
 	replicas cell c a
-	run -0 mosaik-cell load c <<<$'one\ntwo\n'
+	mosaik-cell load c <<<$'zero\n'
+	run -65 mosaik-cell load c <<<$'one\ntwo\n'
 	[[ $output = *"line 2 is a second value"* ]]
-	[ "$(mosaik-cell get c)" = two ]
+	[ "$(mosaik-cell get c)" = zero ]
 	run -65 mosaik-once load o -w "$(scaled 20)" <<<$'one\ntwo'
 	[[ $output = *"line 2 is a second value"* ]]
 	mosaik-once load o <<<$'three\n'
@@ -138,7 +168,9 @@ warns() {
 	[[ $output = *"line 2"*"ends inside a character"* ]]
 	[ "$(mosaik-map len m)" = 0 ]
 	warns txn 'put a D:\\\x74mp' 'read as an escape' $'a\tD:\\tmp'
-	warns txn 'del --prefix a' 'looks like an option' ''
+	run -65 mosaik-map txn m <<<'del --prefix a'
+	[[ $output = *"'--prefix' looks like an option"* ]]
+	mosaik-map del m a
 	printf 'absent\ta\t\r\nput\ta\t"x, ""y"""\r\n' | mosaik-map txn m
 	[ "$(mosaik-map get m a)" = 'x, "y"' ]
 }
@@ -283,14 +315,16 @@ warns() {
 	done
 }
 
-@test "a comment after the keys of a transaction, and a TAB after a key, get a warning" {
+@test "a comment after the keys of a transaction is refused, and a TAB after a key gets a warning" {
 	replicas map m a
 	for comment in '#remove old' '// old' '; old'; do
-		run -0 mosaik-map txn m <<<"del a $comment"
+		run -65 mosaik-map txn m <<<"del a $comment"
 		[[ $output == *'looks like an option or a comment'* ]]
 	done
 	run -65 mosaik-map txn m <<<$'# note\nput a 1'
 	[[ $output == *"'#' is not a step"* ]]
+	mosaik-map txn m <<<$'put\t#general\t1'
+	[ "$(mosaik-map get m '#general')" = 1 ]
 	run -0 mosaik-map txn m <<<'put colour #fff'
 	[[ $output != *warning* ]]
 	run mosaik-map del m - <<<$'ann\t'

@@ -64,7 +64,7 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	mosaik-map put from d held --while -- mosaik-map dump from >dump
 	[ "$(head -1 dump)" = '{"key":"a","value":"plain"}' ]
 	[ "$(tail -1 dump)" = '{"key":"d","value":"held","mosaik":{"state":"leased"}}' ]
-	echo '{"key":"e","value":"short","mosaik":{"ttl_ms":0,"later":true}}' >>dump
+	echo '{"key":"e","value":"short","mosaik":{"ttl_ms":0}}' >>dump
 	run -0 mosaik-map load to <dump
 	[[ $output == *"skipped 1 key written with --while"* ]]
 	mosaik-map wait to e --absent -W "$(scaled 20)"
@@ -73,7 +73,7 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	run -0 bash -c 'mosaik-set dump from | mosaik-set load to'
 	[ -z "$output" ]
 	mosaik-set dump to | jq -e '.mosaik.ttl_ms > 3000000'
-	for bad in 7 '{"ttl_ms":-1}' '{"ttl_ms":"1h"}' '{"state":"odd"}'; do
+	for bad in 7 '{"ttl_ms":-1}' '{"ttl_ms":"1h"}' '{"state":"odd"}' '{"later":true}'; do
 		run -65 mosaik-map load to <<<"{\"key\":\"bad\",\"value\":\"\",\"mosaik\":$bad}"
 		[[ $output == *'"mosaik"'*'line 1'* ]]
 	done
@@ -96,8 +96,11 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	mosaik-pqueue load to <dump
 	[ "$(mosaik-pqueue dump to | states)" = "running:ready:1 plain:null:null later:delayed:0 broken:failed:1" ]
 	[ "$(mosaik-pqueue len to)" = 2 ]
-	run -0 mosaik-map load other <dump
-	[[ $output == *"another kind of store"* ]]
+	run -65 mosaik-map load other <dump
+	[[ $output == *'"priority" would be dropped'* ]]
+	run -65 mosaik-map load other < <(jq -c 'del(.priority)' dump)
+	[[ $output == *'in "mosaik" would be dropped'* ]]
+	jq -c '{key, value}' dump | mosaik-map load other
 	[ "$(mosaik-map len other)" = 4 ]
 }
 

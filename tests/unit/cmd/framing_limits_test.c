@@ -42,9 +42,13 @@ static const struct bad mistakes[] = {
 		"record 1, line 1: needs one of"),
 	BAD(FRAMING_JSON, "{\"data\":\"a\",\"data\":\"b\"}\n", 0, ERROR_MALFORMED,
 		"record 1, line 1: not JSON: an object has two members with the same name (column 23)"),
-	BAD(FRAMING_JSON, "{\"data\":\"a\",\"x\":[-1e999]}\n", 0, ERROR_MALFORMED, "record 1, line 1: a number is too large (column 23)"),
-	BAD(FRAMING_JSON, "{\"data\":\"1e999\\u0000\"}\n{\"data\":\"a\",\"\\u0000\" :1}\n", 1, ERROR_MALFORMED,
-		"record 2, line 2: the name of a member contains a NUL"),
+	BAD(FRAMING_JSON, "{\"data\":\"a\"}\n{\"data\":\"a\",\"id\":7}\n", 1, ERROR_MALFORMED, "record 2, line 2: the member \"id\" would be"),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"\":7}\n", 0, ERROR_MALFORMED, "record 1, line 1: the member \"\" would be dropped"),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"host\":\"h\",\"ts\":1}\n", 0, ERROR_MALFORMED, "record 1, line 1: the member \"ts\""),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"seq\":1}\n", 0, ERROR_MALFORMED, "record 1, line 1: the member \"seq\""),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"from\":\"f\",\"id\":7,\"seq\":1}\n", 0, ERROR_MALFORMED, "record 1, line 1: the member \"id\""),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"index\":1,\"status\":1,\"term\":1}\n", 0, ERROR_MALFORMED,
+		"record 1, line 1: the member \"status\""),
 	BAD(FRAMING_JSON, "{\"data\":\"\\ud800\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON: a string has an invalid escape (column "),
 	BAD(FRAMING_JSON, "{\"data\":\"a\"", 0, ERROR_MALFORMED, "record 1, line 1: the JSON value that begins here is incomplete"),
 	BAD(FRAMING_JSON, "{\"data\":\"a\"}\n{\"data\":\"b\"} x\n", 1, ERROR_MALFORMED, "record 2, line 2: not JSON"),
@@ -78,7 +82,7 @@ static void test_mistakes(void **state)
 	}
 }
 
-static void test_only_members_that_are_never_written_are_unknown(void **state)
+static void test_every_printed_object_is_read(void **state)
 {
 	const struct record_origin origin = {.stream = "s", .host = "h", .again = 1, .status = &(unsigned){0},
 		.origin = &(struct id){{1}}, .origin_host = "o", .certified_host = "c", .certified_source = "d", .run = 1,
@@ -89,10 +93,10 @@ static void test_only_members_that_are_never_written_are_unknown(void **state)
 
 	(void)state;
 	assert_int_equal(record_frame(FRAMING_JSON, TEXT("\xff"), &origin, &text), OK);
-	buffer_append(&text, TEXT("{\"data\":\"a\",\"id\":7}\n{\"data\":\"a\",\"type\":1}\n"));
+	buffer_append(&text, TEXT("{\"index\":1,\"term\":1,\"proposer\":null,\"session\":2,\"data\":\"a\"}\n"));
+	buffer_append(&text, TEXT("{\"run\":1,\"produced\":1,\"seq\":0,\"data\":\"a\"}\n{\"stream\":\"s\",\"data\":\"a\"}\n"));
 	assert_int_equal(read_all(reader, buffer_bytes(&text), 0, &list), OK);
-	assert_string_equal(record_reader_take_unknown_member(reader), "id");
-	assert_null(record_reader_take_unknown_member(reader));
+	assert_int_equal(list.count, 4);
 	list_fini(&list);
 	buffer_fini(&text);
 	record_reader_free(reader);
@@ -274,7 +278,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_mistakes),
 		cmocka_unit_test(test_deep_nesting),
-		cmocka_unit_test(test_only_members_that_are_never_written_are_unknown),
+		cmocka_unit_test(test_every_printed_object_is_read),
 		cmocka_unit_test(test_record_max),
 		cmocka_unit_test(test_record_max_sized),
 		cmocka_unit_test(test_record_max_json),

@@ -286,9 +286,9 @@ static void test_ends(void **state)
 static void test_json_in(void **state)
 {
 	(void)state;
-	expect(FRAMING_JSON, TEXT("{\"data\":\"a\\u00e9\\n\"}\n{\"data_b64\":\"AQL/\",\"data2\":[1,{}]}"),
+	expect(FRAMING_JSON, TEXT("{\"data\":\"a\\u00e9\\n\"}\n{\"data_b64\":\"AQL/\",\"stream\":[1,{}]}"),
 		RECORDS("a\xC3\xA9\n", "\x01\x02\xFF"));
-	expect(FRAMING_JSON, TEXT("\n  \n\t{\"x\":1, \"data\" : \"\"}\r\n\n"), RECORDS(""));
+	expect(FRAMING_JSON, TEXT("\n  \n\t{\"stream\":1, \"data\" : \"\"}\r\n\n"), RECORDS(""));
 	expect(FRAMING_JSON, TEXT(""), RECORDS(NULL));
 	expect(FRAMING_JSON, TEXT("{\"data_b64\":\"\"}\n{\"data_b64\":\"YQ==\"}\n{\"data_b64\":\"YWI=\"}"),
 		RECORDS("", "a", "ab"));
@@ -304,7 +304,7 @@ static void test_json_of_others(void **state)
 		SAME("[\n  {\n    \"data\": \"\xC3\xA9\"\n  },\n  {\n    \"data\": \"b\"\n  }\n]\n"),
 		SAME("{\n  \"data\": \"\xC3\xA9\"\n}\n{\n  \"data\": \"b\"\n}\n"),
 		SAME("{\"data\":\"\xC3\xA9\"} {\"data\":\"b\"}"),
-		SAME("{\"data\":\"\xC3\xA9\",\"id\":123456789012345678901234567890,\"x\":-0.0}\n{\"data\":\"b\"}"),
+		SAME("{\"data\":\"\xC3\xA9\",\"seq\":123456789012345678901234567890,\"from\":-0.0}\n{\"data\":\"b\"}"),
 		SAME("\xFF\xFE{\0\"\0d\0a\0t\0a\0\"\0:\0\"\0\xE9\0\"\0}\0\r\0\n\0{\0\"\0d\0a\0t\0a\0\"\0:\0\"\0b\0\"\0}\0\r\0\n\0"),
 		SAME("\xFE\xFF\0{\0\"\0d\0a\0t\0a\0\"\0:\0\"\0\xE9\0\"\0}\0\n\0{\0\"\0d\0a\0t\0a\0\"\0:\0\"\0b\0\"\0}"),
 	};

@@ -36,6 +36,8 @@ static void every_form_has_the_same_tags(void **unused)
 		LITERAL("a\nb=1\n"),
 		LITERAL("a\nb=1"),
 		LITERAL("a\rb=1"),
+		LITERAL("a  # why\n #\nb=1\t#c # d\n"),
+		LITERAL("\u00a0 a\u00a0\n\u00a0\nb=1\u00a0# why\n"),
 		LITERAL("\xEF\xBB\xBF# comment\r\n\r\n  a\t\r\nb=1 \r\n"),
 		LITERAL("a\n\xEF\xBB\xBF\x62=1\n"),
 		LITERAL("\xFF\xFE\x61\0\r\0\n\0b\0=\0\x31\0"),
@@ -55,6 +57,20 @@ static void every_form_has_the_same_tags(void **unused)
 	assert_int_equal(parse(LITERAL(""), NULL), 0);
 	assert_int_equal(parse(LITERAL("\xEF\xBB\xBF"), NULL), 0);
 	assert_int_equal(parse(LITERAL("\xFF\xFE"), NULL), 0);
+}
+
+static void blanks_and_number_signs_inside_a_tag_stay(void **unused)
+{
+	char problem[TAG_LIST_PROBLEM_SIZE];
+	struct word_list tags = {0};
+
+	(void)unused;
+	assert_true(tag_list_parse(LITERAL("colour=#fff # white\nrack 7\u00a0b\nvoil\u00e0\n"), &tags, problem));
+	assert_int_equal(tags.count, 3);
+	assert_string_equal(tags.word[0], "colour=#fff");
+	assert_string_equal(tags.word[1], "rack 7\u00a0b");
+	assert_string_equal(tags.word[2], "voil\u00e0");
+	words_fini(&tags);
 }
 
 static void a_problem_names_its_line(void **unused)
@@ -85,6 +101,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_form_has_the_same_tags),
+		cmocka_unit_test(blanks_and_number_signs_inside_a_tag_stay),
 		cmocka_unit_test(a_problem_names_its_line),
 		cmocka_unit_test(the_limits_are_those_of_a_node),
 	};

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-node end-upgrade, on the data of versions 0.4 to 0.6. tests/soak/rollback runs an older version itself.
+# mosaik-node end-upgrade, on the data of versions 0.4 to 0.7. tests/soak/rollback runs an older version itself.
 # tests/run: sanitized
 load helper
 
@@ -115,8 +115,18 @@ has_features_of_0_6_and_waits() { # DIRECTORY
 	has_features_of_0_6_and_waits closed
 }
 
-@test "data with an open gate in its log or snapshot opens" {
+@test "a cluster whose upgrade to 0.7 was ended keeps its features, and waits for the command again" {
 	sample 3
+	has_features_of_0_6_and_waits open
+}
+
+@test "a cluster that 0.7 created keeps its features, and waits for the command" {
+	sample 4
+	has_features_of_0_6_and_waits closed
+}
+
+@test "data with an open gate in its log or snapshot opens" {
+	sample 4
 	daemon open
 	[ "$(states -k key)" = '9 unchanged' ]
 	has_content

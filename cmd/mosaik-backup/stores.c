@@ -206,7 +206,8 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 			break;
 		catalog_client_fetch_at(&client, now + SEARCH_INTERVAL);
 	}
-	if (client.over == 0 && isolation_check(&client, isolation))
+	stores.is_isolated = client.over == 0 && isolation_check(&client, isolation);
+	if (stores.is_isolated)
 		warn("the stores of other hosts cannot be found: %s", isolation);
 	if (policy && stores.count > 1 && client.over == 0) {
 		find_protected(&client, &stores, &holders.protected);
@@ -275,8 +276,12 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 	size_t found = 0;
 	int status;
 
-	if (stores->has_registry)
-		absent_read_registry(&settings->common, &placed);
+	if (stores->is_isolated) {
+		report("not-saved", NULL, "the backup may lack the stores of other hosts; reconnect this host, or name the stores");
+		found++;
+	}
+	if (stores->has_registry && !absent_read_registry(&settings->common, &placed))
+		found++;
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
 		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES | REPORT_OF_ABSENT);
@@ -288,7 +293,7 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 		add_new_stores(&client, stores); /* a store that has just been opened is no longer reported as a fault */
 		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
 			found += report_if_missing(stores, &at.from->peer, fault_read(&at.item));
-		absent_warn(settings, &client, &view, stores, &placed);
+		found += absent_report(catalog_client_catalog(&client), &view, stores, &placed);
 		view_close(&view);
 	}
 	id_table_free_all(&placed);

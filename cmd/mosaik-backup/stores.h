@@ -12,6 +12,7 @@ struct listed_stores {
 	struct backup_target *store;   /* sorted by name, then kind; the caller frees it */
 	size_t count;
 	bool has_registry;             /* the catalog also lists that of a pool */
+	bool is_isolated;              /* see cmd/shared/client/isolation.h */
 };
 
 /* Reads the listed name of a group. false: it is neither a collection nor a replicated stream. */

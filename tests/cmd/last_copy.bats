@@ -144,20 +144,27 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	eventually mosaik-stream drop s --data d
 }
 
-warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning: $1 .* is not in the backup" said; }
+misses() {
+	mosaik-backup save - "${@:2}" 2>said >/dev/null
+	[ $? = 69 ] && grep -q "error\[not-saved\]: $1 .* is not in the backup" said
+}
 
-@test "a backup warns of a store that a replica has seen, until it is forced" {
+@test "a backup fails without a store that a replica has seen, until the store is dismissed" {
 	replicas map m a
 	replicas set gone b
 	mosaik-catalog wait --group gone
+	eventually mosaik-backup save all.mosaik
 	stop "$pid_b"
-	eventually warns_of "set 'gone'"
-	run ! warns_of "set 'gone'" m
-	eventually eval "warns_of \"set 'gone'\" --force; ! warns_of \"set 'gone'\""
-	[ ! -s said ]
+	eventually misses "set 'gone'"
+	run -69 mosaik-backup save all.mosaik --force
+	[ "$(mosaik-backup list all.mosaik -o name | xargs)" = 'gone m' ]
+	[ "$(mosaik-backup list all.mosaik.partial -o name)" = m ]
+	mosaik-backup save named.mosaik m
+	mosaik-node dismiss gone
+	eventually mosaik-backup save all.mosaik --force
 	replicas set gone b
 	stop "$pid_b"
-	eventually warns_of "set 'gone'"
+	eventually misses "set 'gone'"
 }
 
 @test "a daemon remembers stores across restarts, also from the stored sample" {
@@ -168,7 +175,7 @@ warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning
 	eventually grep -qa gone d/known-stores
 	stop "$pid"
 	ready mosaik-bootstrap -q --data d --serve 'map m --lan' >/dev/null
-	eventually warns_of "set 'gone'"
+	eventually misses "set 'gone'"
 	grep -q "map 'kept'" said
 }
 
@@ -179,5 +186,5 @@ warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning
 	stop "$pid_b"
 	stop "$pid_a"
 	replicas map m a -- --data a.d
-	eventually warns_of "set 'gone'"
+	eventually misses "set 'gone'"
 }

@@ -62,16 +62,21 @@ is_intact() {
 	[ "$(mosaik map len large)" = 1500 ]
 }
 
-@test "a backup warns of each placed store without a running replica, even after --force" {
+@test "a backup fails without a placed store that has no running replica, even with --force" {
 	three
 	mosaik map create conf
 	start h4 --expect 3 --tag lone
 	eventually has_members 4
 	mosaik set create lone --replicas 1 --on lone
+	mosaik backup save file
 	crash h4
-	warns() { [[ $(mosaik backup save file --force 2>&1) = *"set 'lone'"*'has no running replica; start one of its hosts'* ]]; }
-	eventually warns
-	warns
+	misses() {
+		run -69 mosaik backup save file --force && [[ $output = *"set 'lone'"*'has no running replica; start one of its hosts'* ]]
+	}
+	eventually misses
+	[ "$(mosaik backup list file -o name | xargs)" = 'conf lone' ]
+	[ "$(mosaik backup list file.partial -o name)" = conf ]
+	mosaik backup save named conf
 	run -64 mosaik backup restore --create --all file --require-ticket 'hs256 key'
 }
 

@@ -307,13 +307,13 @@ static void warn_of_second_names(const struct ca_inquiry *inquiry)
 	ca_directory_close(&ca);
 }
 
-static void warn_of_other_ways_in(const struct ca_inquiry *inquiry)
+static int report_permissive(const struct ca_inquiry *inquiry)
 {
-	if (has_second_ca(&inquiry->census, false))
-		warn("some nodes also trust a second CA; if the host has a certificate of that CA, revoke it there too");
-	if (!inquiry->policy.is_enforcing)
-		warn("the policy is permissive, so the host can still connect without its certificate; "
-		     "run 'mosaik access enforce'");
+	report("permissive", NULL,
+		"the revocation is recorded, but the host keeps full access by omitting its certificate; "
+		"run 'mosaik access enforce %s'",
+		inquiry->path);
+	return EXIT_UNAVAILABLE;
 }
 
 static bool allows_serving(const struct ca_record *record)
@@ -395,10 +395,13 @@ int revoke_run(const struct access_settings *settings, char **operand)
 	print_revoked(&inquiry, &before);
 	warn_of_second_names(&inquiry);
 	warn_of_quorums(&inquiry);
-	warn_of_other_ways_in(&inquiry);
+	if (has_second_ca(&inquiry.census, false))
+		warn("some nodes also trust a second CA; if the host has a certificate of that CA, revoke it there too");
 	int status = report_delivery(&inquiry);
 	if (status == EXIT_YES)
 		warn_of_absent_servers(&inquiry);
+	if (!inquiry.policy.is_enforcing)
+		status = report_permissive(&inquiry);
 	return inquiry_close(&inquiry, printed(report_shared_serial(&inquiry) ? EXIT_DATA : status));
 }
 

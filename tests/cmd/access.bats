@@ -156,7 +156,7 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 		'[["laptop","revoked",null,["all"]],["a","valid","current",["all"]],["b","valid","current",["all"]]]' ]
 }
 
-@test "revoke works on the revoked host itself, and warns of permissive mode and of a lost quorum" {
+@test "revoke works on the revoked host itself, fails until enforce, and warns of a lost quorum" {
 	mosaik-access init ca
 	issue a b laptop
 	unset MOSAIK_NO_LOCAL
@@ -167,11 +167,12 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	all_vote() { [ "$(on a mosaik-map status shared -o voters_up)" = 3 ]; }
 	eventually all_vote
 	eventually on a mosaik-map len conf
-	run -0 on laptop mosaik-access revoke ca laptop
-	[[ $output == *"map 'conf' has no quorum"* && $output == *"still connect without its certificate"* ]]
+	run -69 on laptop mosaik-access revoke ca laptop
+	[[ $output == *"map 'conf' has no quorum"* && $output == *"error[permissive]"*"'mosaik access enforce ca'"* ]]
 	[[ $output != *"'shared'"* ]]
 	# Its voter is not waited for, even when it is down.
 	stop laptop
+	on a mosaik-access enforce ca --force
 	run -0 on a mosaik-access revoke ca laptop
 }
 
@@ -235,7 +236,7 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	start a
 	run -0 via a hosts
 	[[ $output == *"other CA is enforcing"* ]]
-	run -0 via a revoke --serial 9
+	run -69 via a revoke --serial 9
 	run -0 via a enforce --undo
 	[[ $output == *"revoked hosts regain full access"* && $output == *"second CA that is enforcing"* ]]
 	stop a

@@ -89,6 +89,6 @@ void doctor_outside(struct doctor *doctor);
 /* Prints a row and returns true if the failure is a refusal because of host certificates. */
 bool doctor_report_refusal(struct doctor *doctor, const char *token, enum error failure);
 void doctor_access(struct doctor *doctor);   /* prints nothing without a host file */
-void doctor_stores(struct doctor *doctor);   /* does not affect the exit status */
+void doctor_stores(struct doctor *doctor);
 
 #endif

@@ -23,7 +23,6 @@ static void check_store(struct doctor *doctor, const struct overview_store *stor
 void doctor_stores(struct doctor *doctor)
 {
 	struct catalog_client guest = {.common = doctor->settings->common};
-	enum doctor_level worst = doctor->worst;
 
 	guest.common.identity_path = NULL;
 	guest.common.bind_text = doctor->common.bind_text;
@@ -40,5 +39,4 @@ void doctor_stores(struct doctor *doctor)
 		view_close(&view);
 	}
 	(void)catalog_client_close(&guest, EXIT_YES); /* the other checks have reported the nodes that do not answer */
-	doctor->worst = worst;                        /* scripts use the exit status as a test of connectivity */
 }

@@ -38,7 +38,7 @@ write_until_full() {
 	crash "$name"
 	eventually eval "! mosaik-catalog peers -o host | grep -qx $name"
 	member_is "$name no \(down\|silent\)"
-	run mosaik-catalog doctor -o level,what,detail
+	run -1 mosaik-catalog doctor -o level,what,detail
 	[[ "$output" == *"warn	store	map conf bytes:bytes is degraded, with 2 of 3 voters up"* ]]
 	replica map conf "$name" --data %NAME --name %NAME
 	eventually listed_as 'good 3 1'

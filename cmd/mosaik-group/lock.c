@@ -25,6 +25,7 @@
 #define REASON_SIZE 1024
 #define FLOCK_ARGUMENT "@([-/]*|?([xes])?(o)?(w*([0-9.]))|[0-9]?([0-9])?([0-9]))" /* a path, options or a descriptor */
 #define LOOK_AGAIN 1000          /* msec between looks for keepers */
+#define SERVER_WAIT 10000        /* msec without -W, if only a sign of other hosts requires a lock server */
 
 static const char
 	no_keeper[] = "--expect requires a lock across hosts, but no lock server is known: name one with -p";
@@ -51,15 +52,15 @@ static bool has_servers(enum lock_servers_found found)
 	return found == LOCK_SERVERS_NAMED || found == LOCK_SERVERS_LISTED;
 }
 
-static void warn_if_others_are_uncovered(const struct common *common, enum lock_servers_found found)
+/* Returns the sign that other hosts may compete for the lock, for a search that found no server; NULL: there is none. */
+static const char *sign_of_other_hosts(enum lock_servers_found found)
 {
 	if (found == LOCK_SERVERS_NONE_FOR_HOSTS)
-		warn("this lock covers this host only: the network has other hosts, but no lock server; "
-		     "run mosaik-bootstrap and name it with -p");
-	else if (found == LOCK_SERVERS_NONE_DISCOVERED)
-		warn("this lock covers this host only: --discover found no lock server; --expect 2 waits for one");
-	else if (host_config_membership(&common->network) == HOST_PROBABLY_OUTSIDE)
-		warn("this lock covers this host only: %s", host_config_get()->problem);
+		return "the network has other hosts, but no lock server: run 'mosaik bootstrap' and name it with -p, "
+		       "or use flock(1) for a lock on this host only";
+	if (found == LOCK_SERVERS_NONE_DISCOVERED)
+		return "--discover found no lock server: run 'mosaik bootstrap', or add --discover none for a lock on this host only";
+	return NULL;
 }
 
 /*
@@ -93,11 +94,14 @@ static enum lock_servers_found find_in_time(struct lock_request *lock, struct te
 /*
  * Returns false if this host decides alone. That is also not allowed with --expect, which says that other hosts compete,
  * or in an enforcing network, where a host cannot tell a network without lock servers from one that has revoked it.
+ * A sign of other hosts stays in force for the whole wait, because a host that leaves the catalog may only be partitioned.
  */
 static bool find_keepers(struct lock_request *lock, struct texts *texts)
 {
 	enum lock_servers_found found;
 	bool is_told = false, is_enforcing = access_is_enforcing(host_access_peek(&lock->common));
+	const msec others_until = lock->settings->common.has_timeout ? lock->deadline : guardian_clock() + SERVER_WAIT;
+	const char *others = NULL;
 	char text[REASON_SIZE];
 
 	while (!has_servers(found = find_in_time(lock, texts))) {
@@ -105,13 +109,18 @@ static bool find_keepers(struct lock_request *lock, struct texts *texts)
 
 		if (!reason && (is_enforcing || lock->settings->expect > 1))
 			reason = is_enforcing ? enforced : no_keeper;
+		if (!reason)
+			reason = others = others ? others : sign_of_other_hosts(found);
 		if (!reason) {
-			warn_if_others_are_uncovered(&lock->common, found);
+			if (host_config_membership(&lock->common.network) == HOST_PROBABLY_OUTSIDE)
+				warn("this lock covers this host only: %s", host_config_get()->problem);
 			return false;
 		}
+		if (others && guardian_clock() >= others_until)
+			fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", others);
 		if (lock->settings->try)
 			fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", reason);
-		if (guardian_clock() >= lock->deadline)
+		if (!others && guardian_clock() >= lock->deadline)
 			lock_fail_timeout();
 		if (!is_told)
 			warn("still waiting: %s", reason);

@@ -39,11 +39,11 @@ static const char *directory_of(const struct join_file *file, char copy[PATH_MAX
 
 static void read_existing(struct join_files *files)
 {
-	bool is_word;
+	enum secret_strength strength;
 
 	if (access(files->network.path, F_OK) != 0)
 		return;
-	struct id secret = network_file_read(files->network.path, &is_word);
+	struct id secret = network_file_read(files->network.path, &strength);
 	files->existing = node_public_network(&secret);
 	memory_wipe(&secret, sizeof secret);
 }

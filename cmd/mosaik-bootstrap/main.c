@@ -19,6 +19,7 @@
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/config.h"
 #include "cmd/mosaik-bootstrap/config_watch.h"
+#include "cmd/mosaik-bootstrap/default_bind.h"
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
@@ -41,9 +42,6 @@
 #include "node/version.h"
 #include "io/os/core_dump.h"
 #include "io/runtime/tunnel_server.h"
-
-#define BIND_DEFAULT "*:6677"
-#define BIND_PASSING "*:0"       /* with --stdio: nobody dials a node first that is soon gone */
 
 struct bootstrap {
 	struct bootstrap_settings settings;
@@ -620,8 +618,10 @@ int main(int argc, char **argv)
 		chosen = *pair;
 	if (bootstrap.settings.advertise && advertise_is_name(bootstrap.settings.advertise))
 		bootstrap.name = bootstrap.settings.advertise;
+	if (!bootstrap.settings.stdio)
+		notice_enable();
 	session_open(&bootstrap.session, &(struct session_options){.common = &bootstrap.settings.common, .program = &program,
-		.self = &bootstrap, .bind = bootstrap.settings.stdio ? BIND_PASSING : BIND_DEFAULT, .purge_after = bootstrap.settings.purge_after,
+		.self = &bootstrap, .bind = default_bind(&bootstrap.settings, &chosen.public_key), .purge_after = bootstrap.settings.purge_after,
 		.advertise = bootstrap.settings.advertise, .relay_rate = bootstrap.settings.no_relay || bootstrap.settings.stdio ? 0 : bootstrap.settings.relay, .identity = pair ? &chosen : NULL, .closing = closing,
 		.is_daemon = true,
 		.data = bootstrap.settings.data, .leads = !bootstrap.settings.stdio, .stays_on_hangup = bootstrap.config != NULL});
@@ -630,8 +630,6 @@ int main(int argc, char **argv)
 	if (bootstrap.settings.metrics)
 		bootstrap.metrics = exporter_start(bootstrap.session.runtime, bootstrap.settings.metrics, check_health, &bootstrap);
 	memory_wipe(&chosen, sizeof chosen);
-	if (!bootstrap.settings.stdio)
-		notice_enable();
 	notice_never_block();
 	watch_files(&bootstrap);
 	read_state(&bootstrap);

@@ -416,11 +416,11 @@ static int compare_items(const void *a, const void *b)
 int rekey_run(const struct node_settings *settings)
 {
 	const char *old_file = settings->operand;
-	bool is_word;
+	enum secret_strength strength;
 
 	options_require_network(&settings->common);
 	listing_check(&settings->common, columns);
-	const struct rekey networks = {.from = network_file_read(old_file, &is_word),
+	const struct rekey networks = {.from = network_file_read(old_file, &strength),
 		.to = settings->common.network,
 		.group_of = group_of};
 	struct host_rekey run = {.settings = settings, .found = networks, .replaced = networks, .key_lock = {-1, -1}};

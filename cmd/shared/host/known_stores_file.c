@@ -124,6 +124,16 @@ static void report_damage(struct session *session, const char *directory, uint64
 		(struct report_backlog){.name = bytes_of_text(NAME), .label = bytes_of_text(label), .damaged_files = files});
 }
 
+void known_stores_file_peek(const char *directory, const struct id *network, struct known_stores *out)
+{
+	struct buffer content = {0};
+	char path[PATH_MAX];
+
+	if (directory_join(directory, NAME ".2", path) == 0 && file_read_path(path, KNOWN_STORES_SIZE_MAX, &content) == 0)
+		(void)!known_stores_decode(buffer_bytes(&content), network, out);
+	buffer_fini(&content);
+}
+
 void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory)
 {
 	uint64_t damaged = 0;

@@ -7,6 +7,8 @@
 
 #include "cmd/shared/session/session.h"
 
+struct known_stores;
+
 struct known_stores_file {
 	struct session *session;
 	const char *directory; /* borrowed; empty: the table stays in memory */
@@ -19,6 +21,8 @@ struct known_stores_file {
 
 /* Reads the files. One that is unusable is replaced, and reported as a loss. */
 void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory);
+/* Adds the stored table to `out`, without a node. Adds nothing if the file is missing or unusable. Blocks. */
+void known_stores_file_peek(const char *directory, const struct id *network, struct known_stores *out);
 /* Writes in a thread, and retries a failed write. */
 void known_stores_file_turn(struct known_stores_file *file, msec now);
 /*

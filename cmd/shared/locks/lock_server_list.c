@@ -411,7 +411,7 @@ void lock_server_list_introduce(const struct common *common, msec timeout, int *
 		ours.bind_text = NULL; /* the port is already in use by us */
 	ours.ways = 0; /* only the named servers are introduced */
 	ours.identity_path = NULL; /* the lock client is still using that key */
-	ours.network_is_word = false; /* do not repeat the warning about a weak network secret */
+	ours.secret_strength = SECRET_RANDOM; /* do not repeat the warning about a weak network secret */
 	session_open(&introduction.session,
 		&(struct session_options){.common = &ours, .program = &program, .self = &introduction, .is_daemon = true});
 	(void)session_run(&introduction.session);

@@ -107,14 +107,14 @@ static enum host_config_state read_network(struct host_config *config, const str
 	if (secret && config->network_file) {
 		snprintf(config->problem, sizeof config->problem, "'%s' has both network and network-file", config->path);
 	} else if (config->network_file) {
-		const char *why = network_file_try(config->network_file, &config->network, &config->network_is_word);
+		const char *why = network_file_try(config->network_file, &config->network, &config->secret_strength);
 
 		if (!why)
 			return HOST_CONFIG_READ;
 		snprintf(config->problem, sizeof config->problem, "cannot use the network file '%s' of '%s': %s",
 			network_file_shown(config->network_file), config->path, why);
 	} else if (secret) {
-		config->network_is_word = id_from_hex(secret, &config->network) != OK;
+		config->secret_strength = secret_strength_of(secret);
 		if (id_from_text(secret, &config->network) == OK)
 			return HOST_CONFIG_READ;
 		snprintf(config->problem, sizeof config->problem, "the secret in '%s' does not have 64 digits", config->path);
@@ -145,7 +145,7 @@ static void parse(struct host_config *config, struct bytes text)
 	read_contacts(&lines, config);
 	if (discover_parse(discover, &config->ways))
 		config->ways = 0;
-	if (config->network_is_word)
+	if (config->secret_strength != SECRET_RANDOM)
 		config->ways &= ~(unsigned)DISCOVER_DHT;
 	words_fini(&lines);
 }

@@ -23,7 +23,7 @@ struct host_config {
 	enum host_config_state state;
 	char problem[HOST_CONFIG_PROBLEM_SIZE]; /* why the network is not known; empty for UNSET and READ */
 	struct id network;
-	bool network_is_word;
+	enum secret_strength secret_strength;
 	char *network_file, *users_host_file, *data; /* absolute paths; NULL: no such line */
 	char *host_file; /* the daemon's, which need not exist: its line, or else the default; NULL: neither */
 	struct texts contacts; /* the valid peer lines other than exec: commands, and then the daemon's own address */

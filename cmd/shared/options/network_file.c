@@ -77,7 +77,7 @@ static bool has_id_inside(const char *name)
 }
 
 /* Returns NULL, or why the text is no secret. name: zeroed room for FILE_SIZE_MAX + 1 bytes, which the caller wipes. */
-static const char *parse_secret(const char *path, struct bytes line, char *name, struct id *out, bool *is_word)
+static const char *parse_secret(const char *path, struct bytes line, char *name, struct id *out, enum secret_strength *strength)
 {
 	if (line.size == 0)
 		return "it is empty";
@@ -86,22 +86,22 @@ static const char *parse_secret(const char *path, struct bytes line, char *name,
 		return "it is not plain text: it contains a NUL byte";
 	if (strpbrk(name, "\r\n"))
 		return "it has several lines, but must contain only the network secret";   /* a comment in front would be a name that others guess */
-	*is_word = id_from_hex(name, out) != OK;
-	if (*is_word && id_from_text(name, out) != OK)
+	*strength = secret_strength_of(name);
+	if (id_from_text(name, out) != OK)
 		return "a hexadecimal network secret must have exactly 64 digits";
-	if (*is_word && has_id_inside(name))
+	if (*strength != SECRET_RANDOM && has_id_inside(name))
 		return "it contains other text, such as quotes, around the 64 digits of the network secret";
 	if (name[0] == '"' || name[0] == '\'' || strstr(name, " #") || strstr(name, "\u00a0"))
 		warn("the secret in the network file '%s' includes its quotes, comment or no-break space", path);
 	return NULL;
 }
 
-struct id network_file_read(const char *path, bool *is_word)
+struct id network_file_read(const char *path, enum secret_strength *strength)
 {
 	uint8_t text[FILE_SIZE_MAX];
 	char name[FILE_SIZE_MAX + 1] = "";
 	struct id id;
-	const char *why = parse_secret(path, one_line(text, read_whole(path, text)), name, &id, is_word);
+	const char *why = parse_secret(path, one_line(text, read_whole(path, text)), name, &id, strength);
 
 	if (why)
 		refuse(path, why);
@@ -110,7 +110,7 @@ struct id network_file_read(const char *path, bool *is_word)
 	return id;
 }
 
-const char *network_file_try(const char *path, struct id *out, bool *is_word)
+const char *network_file_try(const char *path, struct id *out, enum secret_strength *strength)
 {
 	char name[FILE_SIZE_MAX + 1] = "";
 	struct buffer text = {0};
@@ -119,7 +119,7 @@ const char *network_file_try(const char *path, struct id *out, bool *is_word)
 	if (stat(path, &about) == 0 && (!S_ISREG(about.st_mode) || about.st_size >= FILE_SIZE_MAX))
 		return S_ISREG(about.st_mode) ? "it is too large for a network secret" : "it is not a regular file";
 	int error = file_read_path(path, FILE_SIZE_MAX, &text);
-	const char *why = error != 0 ? strerror(error) : parse_secret(path, one_line(text.data, text.size), name, out, is_word);
+	const char *why = error != 0 ? strerror(error) : parse_secret(path, one_line(text.data, text.size), name, out, strength);
 	memory_wipe(text.data, text.size);
 	memory_wipe(name, sizeof name);
 	buffer_fini(&text);

@@ -4,18 +4,17 @@
 #ifndef CMD_NETWORK_FILE_H
 #define CMD_NETWORK_FILE_H
 
-#include <stdbool.h>
-
+#include "cmd/shared/options/secret_strength.h"
 #include "core/base/id.h"
 
 /*
  * Returns the id of the network whose name is the one line of a file, without a byte-order mark and the white space
- * around it. *is_word: it is not an id of 64 digits. Ends the process with 78 if there is no such file, or no name in
+ * around it. Ends the process with 78 if there is no such file, or no name in
  * it. Warns if everybody on this host may read or change the file. A FIFO (<(command) of a shell) is as good as a file.
  */
-struct id network_file_read(const char *path, bool *is_word);
+struct id network_file_read(const char *path, enum secret_strength *strength);
 /* The same for a regular file only, without a warning or an exit. Returns NULL, or why the file is unusable. */
-const char *network_file_try(const char *path, struct id *out, bool *is_word);
+const char *network_file_try(const char *path, struct id *out, enum secret_strength *strength);
 /* Returns the path of an unusable file for an error message, or a placeholder if it may be the secret itself. */
 const char *network_file_shown(const char *path);
 

@@ -184,11 +184,10 @@ static void take_name(struct common *common, bool is_said)
 	char digits[ID_TEXT_SIZE];
 	const char *said = common->network_text, *name = without_end(said, digits);
 	size_t size = strlen(name) + 1;
-	struct id literal;
 
 	common->network = options_id("network", name);
-	common->network_is_word = id_from_hex(name, &literal) != OK;
-	if (common->network_is_word)
+	common->secret_strength = secret_strength_of(name);
+	if (common->secret_strength != SECRET_RANDOM)
 		warn_of_path(name, is_said);
 	if (is_said && size <= sizeof "1000" && name[strspn(name, "0123456789")] == '\0')
 		warn("-n gives the network secret, not a count; 'mosaik consume --last N' prints the last N records");
@@ -223,7 +222,7 @@ static void options_take_network(struct common *common, bool from_file, bool is_
 		take_name(common, is_said);
 		return;
 	}
-	common->network = network_file_read(common->network_file, &common->network_is_word);
+	common->network = network_file_read(common->network_file, &common->secret_strength);
 	common->network_text = common->network_file;
 	hand_on(common->network_file);
 }
@@ -647,14 +646,14 @@ static bool take_host_network(struct common *common, const struct host_config *c
 {
 	const char *published = host_service_network();
 
-	if (published && !network_file_try(published, &common->network, &common->network_is_word)) {
+	if (published && !network_file_try(published, &common->network, &common->secret_strength)) {
 		common->network_text = common->network_file = published;
 		hand_on(published);
 		return true;
 	}
 	if (config) {
 		common->network = config->network;
-		common->network_is_word = config->network_is_word;
+		common->secret_strength = config->secret_strength;
 		common->network_text = config->path;
 		common->network_file = NULL;
 	}
@@ -704,7 +703,7 @@ static void settle_discovery(struct common *common)
 	common->ways = discover_read(common->discover);
 	if (common->host_config && !common->discover && common->peers.count == 0 && !host_service_token(&common->network, token))
 		common->ways = common->host_config->ways;
-	if ((common->ways & DISCOVER_DHT) && common->has_network && common->network_is_word)
+	if ((common->ways & DISCOVER_DHT) && common->has_network && common->secret_strength != SECRET_RANDOM)
 		usage_error("--discover dht: the secret of network '%s' can be guessed, and the DHT is public; "
 			    "create a secret with mosaik-key network", common->network_text);
 }

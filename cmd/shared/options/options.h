@@ -18,6 +18,7 @@
 #include "core/base/log.h"
 #include "core/base/time.h"
 #include "cmd/shared/formats/framing.h"
+#include "cmd/shared/options/secret_strength.h"
 #include "cmd/shared/options/subcommand.h"
 
 enum option_kind {
@@ -72,7 +73,7 @@ struct common {
 	const char *network_file;    /* --network-file */
 	char *network_name;          /* the secret of -n or its variable; released by options_free; NULL: it is in a file */
 	struct id network;           /* of -n or --network-file */
-	bool network_is_word;        /* a name that people choose, and others guess */
+	enum secret_strength secret_strength;
 	const struct host_config *host_config;   /* NULL unless it names this network; see host_config.h */
 	const char *host_file;       /* the daemon's --host-file; NULL: see host_access.h */
 	bool ignores_host_file;      /* set by a program: the session reads no host file, stores no policy, and uses `access` */

@@ -11,6 +11,7 @@
 
 #include "core/base/memory.h"
 #include "client/survey/diagnosis.h"
+#include "io/os/child.h"
 #include "io/os/disk_wait.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/session/clone_watch.h"
@@ -291,6 +292,8 @@ void session_open(struct session *session, const struct session_options *options
 	session->player = options->self;
 	session->judge_at = MSEC_NEVER;
 	session->names_due = MSEC_NEVER;
+	if (!options->guest)
+		child_limit_descriptors(common->ready_fd == UINT64_MAX ? -1 : (int)common->ready_fd);
 	if (options->identity)
 		session->identity = *options->identity;
 	else
@@ -302,7 +305,7 @@ void session_open(struct session *session, const struct session_options *options
 		host_access_open(common, options->data, &session->host);
 	open_runtime(session, options);
 	session->started_at = runtime_now(session->runtime);
-	if (common->network_is_word && !options->guest)
+	if (common->secret_strength != SECRET_RANDOM && !options->guest)
 		session->judge_at = session->started_at + (common->ways & DISCOVER_MDNS ? 0 : LONG_RUNNING);   /* the LAN can test guesses at once */
 	if (common->peers.count > 0 && !options->guest)
 		session->names_due = session->started_at + AWAITED_FOR;

@@ -683,9 +683,11 @@ static int open_environment(MDB_env *env, const char *path)
 {
 	/* LMDB allocates lists of 3 MiB, and uses a few pages of them. */
 	struct allocator_sparse sparse = allocator_sparse_begin();
-	int error = mdb_env_open(env, path, MDB_NOSUBDIR | MDB_NOLOCK, 0600);
+	int error = mdb_env_open(env, path, MDB_NOSUBDIR | MDB_NOLOCK, 0600), fd;
 
 	allocator_sparse_end(sparse);
+	if (error == 0 && mdb_env_get_fd(env, &fd) == 0)
+		(void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* LMDB leaves it inheritable */
 	return error;
 }
 

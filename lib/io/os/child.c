@@ -19,6 +19,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/select.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -32,6 +33,7 @@
 #include "io/os/handle_owner.h"
 
 #define STOP_STEP 5    /* msec between looks */
+#define CALLERS_FD_MAX 256   /* shells and service managers pass lower numbers */
 
 struct child {
 	uv_signal_t watcher;
@@ -44,6 +46,7 @@ struct child {
 };
 
 static struct child *running;   /* a process has one set of children */
+static fd_set callers;          /* see child_limit_descriptors; empty until then */
 
 /* What replaces our stdin and stdout for the command; -1: it keeps ours. */
 struct ends {
@@ -133,6 +136,23 @@ static void close_others_on_exec(void)
 			(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
 }
 
+void child_limit_descriptors(int except)
+{
+	FD_ZERO(&callers);
+	FD_SET(STDERR_FILENO, &callers);
+	for (int fd = STDERR_FILENO + 1; fd < CALLERS_FD_MAX; fd++)
+		if (fd != except && fcntl(fd, F_GETFD) == 0)
+			FD_SET(fd, &callers);
+}
+
+static void pass_only_callers_descriptors(void)
+{
+	close_others_on_exec();
+	for (int fd = STDERR_FILENO + 1; fd < CALLERS_FD_MAX; fd++)
+		if (FD_ISSET(fd, &callers))
+			(void)fcntl(fd, F_SETFD, 0);
+}
+
 _Noreturn static void become(const struct child_options *options, pid_t parent, struct ends ends, int failure)
 {
 	static const int number[] = {SIGINT, SIGTERM, SIGUSR1, SIGPIPE, SIGXFSZ, SIGCHLD, SIGHUP};
@@ -154,6 +174,8 @@ _Noreturn static void become(const struct child_options *options, pid_t parent, 
 		_exit(128 + SIGTERM);   /* the parent died before we asked for its death signal */
 	if (options->environment)
 		close_others_on_exec();
+	else if (FD_ISSET(STDERR_FILENO, &callers))
+		pass_only_callers_descriptors();
 	if ((ends.input < 0 || dup2(ends.input, STDIN_FILENO) >= 0) && (ends.output < 0 || dup2(ends.output, STDOUT_FILENO) >= 0) &&
 		(!options->merges_stderr || dup2(STDOUT_FILENO, STDERR_FILENO) >= 0))
 		execvpe(options->argv[0], options->argv, options->environment ? options->environment : environ);

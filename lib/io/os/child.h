@@ -29,6 +29,12 @@ struct child_options {
 };
 
 /*
+ * From now on, a command inherits only the descriptors that are inheritable now, which are those of our caller, without
+ * `except` (-1: none). Call it before a library opens files: LMDB omits O_CLOEXEC, and runs in other threads.
+ */
+void child_limit_descriptors(int except);
+
+/*
  * Starts the command. When it ends, the loop wakes and a turn follows. ERROR_SYSTEM: nothing runs, and errno says why
  * (ENOENT: no such program; EACCES, ENOEXEC: it cannot be run).
  */

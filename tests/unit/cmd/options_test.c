@@ -334,11 +334,12 @@ static void test_network(void **state)
 	(void)state;
 	parse(&plain, "-n demo", &settings);
 	assert_true(id_equal(&settings.common.network, &hashed));
+	assert_int_equal(settings.common.secret_strength, SECRET_SHORT);
 	options_free(&plain, &settings);
 	snprintf(line, sizeof line, "-n %s", hex);
 	parse(&plain, line, &settings);
 	assert_int_equal(settings.common.network.byte[1], 0x11);
-	assert_false(settings.common.network_is_word);
+	assert_int_equal(settings.common.secret_strength, SECRET_RANDOM);
 	/* Other users can read messages and our command line. */
 	char hash[ID_SHORT_SIZE];
 
@@ -350,7 +351,7 @@ static void test_network(void **state)
 	options_free(&plain, &settings);
 	parse(&plain, "--network=\xc3\xa4\xc3\xa4\xc3\xa4\xc3\xa4-\xc3\xa4-and-what-nobody-shall-read", &settings);
 	assert_null(strstr(settings.common.network_text, "\xc3\xa4"));
-	assert_true(settings.common.network_is_word);
+	assert_int_equal(settings.common.secret_strength, SECRET_PHRASE);
 	assert_int_equal(strspn(argv_copy[1] + strlen("--network="), "x"), strlen(argv_copy[1]) - strlen("--network="));
 	options_free(&plain, &settings);
 	parse(&plain, "-n demo", &settings);

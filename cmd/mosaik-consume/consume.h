@@ -81,7 +81,8 @@ struct consume {
 	msec idle_ends_at; /* see has_been_idle */
 	msec probed_at; /* when --idle or --for asked the sources to confirm that they have no record; 0: not yet */
 	msec confirm_by;  /* at the exit: deadline for producers to confirm that they have the last acknowledgement */
-	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
+	msec unread_due;  /* with --to: deadline for the producers that were not read; MSEC_NEVER: none is awaited */
+	msec catalog_due; /* deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };
 
 static inline struct node *consume_node(const struct consume *consume)

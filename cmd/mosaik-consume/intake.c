@@ -174,21 +174,36 @@ bool intake_wants_records(const struct consume *consume)
 	return !consume->done && (runner_room(consume->runner) > 0 || prefetch_room(&consume->worker.prefetch, &member) > 0);
 }
 
+static void report_data_error(const struct consume *consume)
+{
+	if (consume->gaps > 0)
+		report("missed", NULL, "the output is incomplete: %llu records were missed", (unsigned long long)consume->gaps);
+	else
+		report("missed", NULL, "the output is incomplete: %s", consume->data_error);
+}
+
+int intake_check_exit(const struct consume *consume, int status)
+{
+	if (status > EXIT_NO || consume->data_error == NULL)
+		return status;
+	report_data_error(consume);
+	return EXIT_DATA;
+}
+
 void intake_conclude(struct consume *consume)
 {
 	if (consume->done)
 		return;
-	if (consume->gaps > 0)
-		report("missed", NULL, "the output is incomplete: %llu records were missed", (unsigned long long)consume->gaps);
-	else if (consume->data_error != NULL)
-		report("missed", NULL, "the output is incomplete: %s", consume->data_error);
-	else if (consume->lost.count > 0)
+	if (consume->data_error != NULL) {
+		report_data_error(consume);
+		consume_finish(consume, EXIT_DATA);
+	} else if (consume->lost.count > 0) {
 		report("vanished", NULL, "%zu producers disconnected without an end marker and did not reconnect",
 			consume->lost.count);
-	if (consume->data_error != NULL)
-		consume_finish(consume, EXIT_DATA);
-	else
-		consume_finish(consume, consume->lost.count > 0 ? EXIT_IO : EXIT_YES);
+		consume_finish(consume, EXIT_IO);
+	} else {
+		consume_finish(consume, EXIT_YES);
+	}
 }
 
 static void note_data_error(struct consume *consume, const char *why)
@@ -212,6 +227,14 @@ static void on_gap(struct consume *consume, const struct streams_fact *fact, con
 /* For a consumer group this is no gap: the producer counts a failed attempt, and another member may accept the record. */
 static void on_oversized(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
+	if (!consume->worker.is_on && !consume->settings.skips_oversized) {
+		report("missed", NULL,
+			"record %llu of producer %s has %llu bytes, and is not acknowledged; "
+			"--max-record 1G reads it, and --max-record 16M skips it",
+			(unsigned long long)fact->sequence, peer, (unsigned long long)fact->size);
+		consume_finish(consume, EXIT_DATA);
+		return;
+	}
 	warn("record %llu of producer %s has %llu bytes and is skipped: --max-record is %llu",
 		(unsigned long long)fact->sequence, peer, (unsigned long long)fact->size,
 		(unsigned long long)consume->settings.max_record);
@@ -267,7 +290,8 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 		consume->awaits_lost_until = 0;
 	refusals_forget(&consume->refusals, &fact->peer);
 	mismatch_check_drain(consume, source_of(consume, fact->consumer), fact);
-	mismatch_check_start(consume, source_of(consume, fact->consumer), fact);
+	if (!mismatch_check_start(consume, source_of(consume, fact->consumer), fact))
+		note_data_error(consume, "the offset of --from is past the end of the stream");
 	note_producer(source_of(consume, fact->consumer), &fact->peer);
 	if (fact->is_older && !id_is_zero(&fact->replica)) {
 		note_data_error(consume, "the stream was recovered or restored");

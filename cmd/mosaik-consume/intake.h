@@ -17,5 +17,7 @@ bool intake_wants_records(const struct consume *consume); /* of a group member w
 
 /* Finishes with the exit status for the gaps and losses so far, and prints the error unless the status is 0. */
 void intake_conclude(struct consume *consume);
+/* Returns 65 in place of 0 or 1 if records were missed or are wrong, and prints the error then. */
+int intake_check_exit(const struct consume *consume, int status);
 
 #endif

@@ -127,9 +127,8 @@ static void leave(struct consume *consume, int status)
 	if (session_stats_last(&consume->session))
 		print_stats(consume, now);
 	replicated_warn_at_exit(consume, status);
-	resume_warn_at_exit(consume, status);
 	filter_check_fields(consume, true);
-	status = mismatch_check_exit(consume, status);
+	status = mismatch_check_exit(consume, intake_check_exit(consume, status));
 	runner_close(consume->runner);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);
@@ -280,10 +279,11 @@ static msec awaits_lost_until(const struct consume *consume)
 	return consume->lost.count > 0 ? msec_max(consume->awaits_lost_until, runtime_recovers_until(consume->session.runtime)) : 0;
 }
 
-/* With --to, one producer can be read to its end before the catalog lists the others. So the exit waits for the catalog. */
+/* One producer can be read to its end before the catalog lists the others. So the exit waits for the catalog. */
 static bool knows_all_producers(struct consume *consume, msec now)
 {
-	if (consume->settings.to.kind == LIMIT_NONE || node_count(consume_node(consume)).exchange.completed > 0)
+	if ((consume->settings.to.kind == LIMIT_NONE && consume->source_count == 1) ||
+		node_count(consume_node(consume)).exchange.completed > 0)
 		return true;
 	if (consume->catalog_due == MSEC_NEVER)
 		consume->catalog_due = now + CATALOG_WITHIN;
@@ -322,7 +322,7 @@ static msec wait_ends_at(const struct consume *consume)
 	return common_waits_bounded(common) ? consume->session.started_at + common->wait : MSEC_NEVER;
 }
 
-/* Every known producer has ended. A stream without any is an error after -w, and gets a warning without that option. */
+/* Every known producer has ended. A stream without any is an error, after -w if that is given. */
 static void conclude(struct consume *consume, msec now)
 {
 	bool is_unserved = false;
@@ -332,11 +332,7 @@ static void conclude(struct consume *consume, msec now)
 
 		if (source->has_producer || consume->lost.count > 0)
 			continue;
-		if (wait_ends_at(consume) == MSEC_NEVER) {
-			warn("stream '%s' was not read, because no producer served it; -w DUR waits for one, and then fails", source->name);
-			continue;
-		}
-		if (now < wait_ends_at(consume))
+		if (consume->settings.common.has_wait && now < wait_ends_at(consume))
 			return;
 		is_unserved = true;
 		unserved_report(&(struct unserved){.common = &consume->settings.common, .catalog = node_catalog(consume_node(consume)),
@@ -346,6 +342,40 @@ static void conclude(struct consume *consume, msec now)
 	intake_conclude(consume);
 	if (is_unserved && consume->status == EXIT_YES)
 		consume->status = EXIT_UNAVAILABLE;
+}
+
+/* Returns the stream of a listed producer that --to has not read to its end, or NULL. Lost producers have their own error. */
+static const struct consume_source *find_unread(const struct consume *consume, msec now, struct id *peer)
+{
+	for (size_t i = 0; i < consume->source_count && consume->lost.count == 0; i++)
+		if (member_lease_find_unread(consume->source[i].consumer, now, peer))
+			return &consume->source[i];
+	return NULL;
+}
+
+/* With --to, returns whether a listed producer, or one of --min-producers, is missing. Fails when none was read for -w. */
+static bool awaits_unread(struct consume *consume, msec now)
+{
+	const struct consume_settings *settings = &consume->settings;
+	bool is_between = settings->to.kind != LIMIT_NONE && consume->ends > 0 && consume->readings.running.count == 0;
+	struct id peer;
+	const struct consume_source *source = is_between ? find_unread(consume, now, &peer) : NULL;
+
+	if (!is_between || consume->done || (!source && consume->ends + consume->lost.count >= settings->min_producers)) {
+		consume->unread_due = MSEC_NEVER;
+		return false;
+	}
+	if (consume->unread_due == MSEC_NEVER && common_waits_bounded(&settings->common))
+		consume->unread_due = msec_after(now, settings->common.wait);
+	if (now < consume->unread_due)
+		return true;
+	if (source)
+		unserved_report_unread(source->name, &peer);
+	else
+		report("no-producer", NULL, "the output is incomplete: only %u of %llu producers (--min-producers) were found within the wait (-w)",
+			consume->ends, (unsigned long long)settings->min_producers);
+	consume_finish(consume, EXIT_UNAVAILABLE);
+	return true;
 }
 
 /* Drops the records whose commands were not started. A group member returns them at once. */
@@ -422,10 +452,12 @@ static bool has_answered(const struct consume *consume, const struct consume_sou
 	return source->has_producer && source->leader < LEADER_LOST && member_lease_is_answered(source->consumer, consume->probed_at);
 }
 
-/* All streams have the same options. */
-static enum probe_need probe_need(const struct consume *consume, enum time_limit limit)
+enum time_limit { TIME_LIMIT_IDLE, TIME_LIMIT_TOTAL };
+
+/* Success of --idle, and status 1, both mean that no record waits. Only the sources can confirm that. */
+static bool needs_answers(const struct consume *consume, enum time_limit limit)
 {
-	return member_lease_probe_need(consume->source[0].consumer, limit, consume->records);
+	return limit == TIME_LIMIT_IDLE || consume->records == 0;
 }
 
 /* Probes the sources once, and returns whether an answer may still arrive. A source may have frozen a moment ago. */
@@ -433,7 +465,7 @@ static bool awaits_answers(struct consume *consume, msec now, enum time_limit li
 {
 	bool is_first = consume->probed_at == 0, is_answered = true;
 
-	if (consume->done || probe_need(consume, limit) == PROBE_NEEDLESS)
+	if (consume->done || !needs_answers(consume, limit))
 		return false;
 	consume->probed_at = is_first ? now : consume->probed_at;
 	for (size_t i = 0; i < consume->source_count; i++) {
@@ -444,11 +476,10 @@ static bool awaits_answers(struct consume *consume, msec now, enum time_limit li
 	return !is_answered && now < consume->probed_at + ANSWER_WITHIN;
 }
 
-/* The end of --idle or --for. Status 1 means that there was no record, which only a source can confirm. */
+/* The end of --idle or --for. A stream that was never served is an error. */
 static void finish_on_time(struct consume *consume, enum time_limit limit)
 {
 	int status = consume->records > 0 ? EXIT_YES : EXIT_NO;
-	enum probe_need need = probe_need(consume, limit);
 	char hint[AWAITED_HINT_SIZE];
 
 	if (!consume->done && ordered_report_stuck(consume))
@@ -458,23 +489,20 @@ static void finish_on_time(struct consume *consume, enum time_limit limit)
 	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
 		const struct consume_source *source = &consume->source[i];
 
-		if (has_answered(consume, source) || (need == PROBE_NEEDLESS && source->has_producer))
+		if (has_answered(consume, source) || (!needs_answers(consume, limit) && source->has_producer))
 			continue;
 		awaited_hint(node_catalog(consume_node(consume)), source->name, hint);
 		if (source->has_producer)
 			hint[0] = '\0';
-		if (need == PROBE_ADVISORY && source->has_producer) {
-			warn("stream '%s' may not be empty, because its producer does not answer", source->name);
-		} else if (need != PROBE_REQUIRED) {
-			warn("stream '%s' was not read, because no producer or replica served it%s", source->name, hint);
-		} else if (refusals_report_barred(&consume->refusals)) {
+		if (refusals_report_barred(&consume->refusals)) {
 			consume_finish(consume, EXIT_REFUSED);
 		} else if (consume->refusals.not_allowed && !source->has_producer) {
 			report("refused", NULL, "no producer of stream '%s' accepts this consumer", source->name);
 			status = EXIT_REFUSED;
 		} else {
 			report(source->leader >= LEADER_LOST ? "no-leader" : "no-producer", NULL,
-				"it is unknown whether stream '%s' has records, because no producer or leader answers%s", source->name, hint);
+				"it is unknown whether stream '%s' has unread records, because a producer or leader does not answer%s",
+				source->name, hint);
 			status = session_found_nobody(&consume->session);
 		}
 	}
@@ -523,6 +551,20 @@ static void finish_with_error(struct consume *consume, int status)
 	start_no_more(consume);
 }
 
+static void stop_at_failure(struct consume *consume)
+{
+	if (!consume->worker.is_on)
+		readings_cut(&consume->readings);
+	if (consume->status > EXIT_NO)
+		return;
+	if (consume->worker.is_on)
+		report("command", NULL, "a command failed (--strict)");
+	else
+		report("command", NULL, "a command failed, so its record and the later ones are not acknowledged; "
+			"--as GROUP retries failures, and sh -c 'COMMAND || true' ignores them");
+	finish_with_error(consume, EXIT_DATA);
+}
+
 /* Returns as runner_start does. A member gets one message for each free slot, so it takes them all before it polls its slots. */
 static int start_commands(struct consume *consume)
 {
@@ -542,7 +584,7 @@ static int start_commands(struct consume *consume)
 }
 
 /*
- * Reports commands that fail; only with --strict do they end the program. Returns true if a batch was finished and
+ * A failed command ends the program, unless a consumer group retries its record. Returns true if a batch was finished and
  * there may be more.
  */
 static bool run_commands(struct consume *consume)
@@ -558,10 +600,8 @@ static bool run_commands(struct consume *consume)
 		consume->session.died_of = SIGPIPE;
 	if (ended.status != 0)
 		finish_with_error(consume, ended.status);
-	if (ended.failed > 0 && consume->settings.strict && consume->status <= EXIT_NO) {
-		report("command", NULL, "a command failed (--strict)");
-		finish_with_error(consume, EXIT_DATA);
-	}
+	if (ended.failed > 0 && (consume->settings.strict || !consume->worker.is_on))
+		stop_at_failure(consume);
 	status = start_commands(consume);
 	if (status != 0) {
 		worker_report(&consume->worker, consume_node(consume), consume->runner);
@@ -662,7 +702,8 @@ static void turn(void *self, msec now)
 	(void)settle(consume);
 	if (consume->session.leaving)
 		return;
-	if (consume->settings.end && all_ended(consume) && now >= awaits_lost_until(consume) && knows_all_producers(consume, now))
+	if (consume->settings.end && !awaits_unread(consume, now) && all_ended(consume) && now >= awaits_lost_until(consume) &&
+		knows_all_producers(consume, now))
 		conclude(consume, now);
 	if (!consume->done || !is_used_up(consume))
 		return;
@@ -689,6 +730,8 @@ static msec deadline(void *self)
 	due = msec_min(due, solo_deadline(&consume->worker.solo));
 	if (is_given(settings->idle) && !is_busy(consume))
 		due = msec_min(due, msec_max(consume->last_record_at + settings->idle, msec_max(answers_due, consume->idle_ends_at)));
+	if (consume->unread_due > runtime_now(consume->session.runtime))
+		due = msec_min(due, consume->unread_due);
 	if (consume->catalog_due > runtime_now(consume->session.runtime))
 		due = msec_min(due, consume->catalog_due);
 	if (awaits_lost_until(consume) > runtime_now(consume->session.runtime))
@@ -757,7 +800,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	output_require_name(consume->output);
 	named_file_init(&consume->output_file, STDOUT_FILENO, settings->common.framing != FRAMING_RAW);
 	consume->writable = true;
-	consume->catalog_due = MSEC_NEVER;
+	consume->catalog_due = consume->unread_due = MSEC_NEVER;
 	consume->drain_until = MSEC_NEVER;
 	consume->framing = settings->common.framing;
 	if (argv) {

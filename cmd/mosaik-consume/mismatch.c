@@ -8,9 +8,6 @@
 
 #include "core/base/minmax.h"
 
-#define DRAIN_TEXT \
-	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
-	"add --peek to keep them, or --ack to confirm"
 #define KEEP_HINT "to retain records: mosaik-produce --data DIR --keep 1G --follow STREAM"
 
 static void check_raw_copy(struct consume *consume, const struct consume_source *source, const struct streams_fact *batch)
@@ -71,11 +68,6 @@ static bool may_delete(const struct consume *consume)
 	return !consume->settings.peek && !consume->settings.ack;
 }
 
-static bool selects(const struct consume *consume)
-{
-	return consume->settings.to.kind != LIMIT_NONE || consume->criteria.size > 0;
-}
-
 /* A command or a byte-exact framing shows that the records are meant to be processed. */
 static bool is_processing(const struct consume *consume)
 {
@@ -93,12 +85,23 @@ static void print_hints(const struct consume *consume, const struct streams_fact
 		inform("the producer may delete the records that no consumer's filter matches; start all groups first");
 }
 
-void mismatch_check_drain(const struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
+/* The producer has treated this subscription as a peek, so nothing was acknowledged or filtered out. */
+static void refuse_spool(struct consume *consume, const struct consume_source *source)
 {
+	report("usage", NULL,
+		"stream '%s' is a spool, which deletes the records that are read or filtered out; "
+		"add --peek to keep them, or --ack to consume them",
+		source->name);
+	consume_finish(consume, EXIT_USAGE);
+}
+
+void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
+{
+	if (fact->about.is_spool && settings_spares_spool(&consume->settings))
+		refuse_spool(consume, source);
 	if (!source->has_producer && isatty(STDERR_FILENO))
 		print_hints(consume, fact);
-	if (consume->done || source->drains == DRAINS_SPOOL || !may_delete(consume) ||
-		(is_processing(consume) && !selects(consume)))
+	if (consume->done || source->drains == DRAINS_SPOOL || !may_delete(consume) || is_processing(consume))
 		return;
 	if (consume->worker.is_on)
 		source->drains = DRAINS_GROUP;
@@ -106,8 +109,6 @@ void mismatch_check_drain(const struct consume *consume, struct consume_source *
 		source->drains = DRAINS_SPOOL;
 	else if (is_in_memory(consume, fact))
 		source->drains = DRAINS_MEMORY;
-	if (source->drains == DRAINS_SPOOL && selects(consume))
-		warn(DRAIN_TEXT, source->name);
 }
 
 void mismatch_check_stream(const char *name)
@@ -120,31 +121,47 @@ void mismatch_check_stream(const char *name)
 }
 
 /* A start or an end that the user has chosen is no flaw. */
-static bool is_flawed_copy(const struct consume *consume)
+static bool is_flawed_copy(const struct consume *consume, int status)
 {
 	const struct consume_settings *settings = &consume->settings;
+	bool is_from_start = settings->from.kind == ORIGIN_USUAL || settings->from.kind == ORIGIN_OLDEST;
+	bool is_to_end = settings->count == 0 && settings->to.kind < LIMIT_OFFSET;
 
-	if (consume->raw.state == COPY_LACKS_PART)
-		return settings->from.kind == ORIGIN_USUAL || settings->from.kind == ORIGIN_OLDEST;
-	return consume->raw.state == COPY_MIXED ||
-		(raw_copy_is_unfinished(&consume->raw) && settings->count == 0 && settings->to.kind < LIMIT_OFFSET);
+	switch (consume->raw.state) {
+	case COPY_EMPTY: /* a poll that finds no new record is no copy */
+		return raw_copy_is_unfinished(&consume->raw) && is_from_start && status == EXIT_YES &&
+			settings->to.kind == LIMIT_NONE && !consume->worker.is_on;
+	case COPY_OPEN:
+		return raw_copy_is_unfinished(&consume->raw) && is_to_end;
+	case COPY_LACKS_PART:
+		return is_from_start;
+	case COPY_UNVERIFIED:
+		return is_from_start && is_to_end;
+	case COPY_FILTERED:
+	case COPY_MIXED:
+		return true;
+	case COPY_OTHER:
+	case COPY_SPLIT:
+		break;
+	}
+	return false;
 }
 
 int mismatch_check_exit(const struct consume *consume, int status)
 {
 	for (size_t i = 0; i < consume->source_count; i++)
 		if (consume->source[i].drains == DRAINS_SPOOL && consume->records > 0 && consume->session.died_of == SIGPIPE)
-			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
+			warn("the reader of stdout has exited, and may have discarded records; "
+			     "stream '%s' is a spool, so add --peek to keep them",
 				consume->source[i].name);
 	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
 		warn("the reader of stdout has exited, and the group does not get what it discarded; -c N takes only N");
 	if (status <= EXIT_NO && raw_copy_is_unfinished(&consume->raw))
 		warn(consume->records > 0 ? "the raw output may lack its end: it stops early, or its sender has not finished"
 					  : "the output is empty, but the stream had a raw input earlier; try --from begin");
-	if (status != EXIT_YES || consume->session.was_signalled || consume->records == 0 || !consume->settings.strict ||
-		!is_flawed_copy(consume))
+	if (status > EXIT_NO || !is_flawed_copy(consume, status))
 		return status;
-	report("missed", NULL, "the output is not exactly one raw input (--strict)");
+	report("missed", NULL, "the output is not exactly one raw input");
 	return EXIT_DATA;
 }
 
@@ -157,18 +174,20 @@ void mismatch_report_drained(const struct consume *consume, uint64_t records)
 					      : "unless the producer has --keep; --peek leaves records in place");
 }
 
-void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
+bool mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
 {
 	const struct consume_settings *settings = &consume->settings;
 	const struct origin from = settings->from;
 	uint64_t retained = fact->about.end - fact->sequence;
+	bool is_past_end = !fact->about.has_group && from.kind == ORIGIN_RECORD && settings->from_run == 0 &&
+		fact->count < from.value;
 
 	if (consume->done || source->has_producer || from.kind == ORIGIN_USUAL)
-		return;
+		return true;
 	if (fact->about.has_group)
 		warn("--from is ignored, because the consumer group already exists in stream '%s'; '%s' moves it", source->name,
 			id_is_zero(&fact->replica) ? "mosaik-produce --rewind" : "mosaik-stream rewind");
-	else if (from.kind == ORIGIN_RECORD && settings->from_run == 0 && fact->count < from.value)
+	else if (is_past_end)
 		warn("stream '%s' ends before offset %" PRIu64 ": --from counts as %" PRIu64, source->name, from.value,
 			fact->count);
 	else if (from.kind == ORIGIN_LAST && retained < u64_min(from.value, fact->about.end))
@@ -178,4 +197,5 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 		!fact->about.is_spool && (fact->about.end > 0 || is_in_memory(consume, fact)))
 		warn("stream '%s' has no retained record, but --ack --idle 2s consumes any that wait; " KEEP_HINT,
 			source->name);
+	return !is_past_end;
 }

@@ -92,9 +92,3 @@ bool resume_on_fact(struct consume *consume, const struct streams_fact *fact)
 	}
 	return false;
 }
-
-void resume_warn_at_exit(const struct consume *consume, int status)
-{
-	if (consume->resume.phase == RESUME_CHECKING && status <= EXIT_NO)
-		warn("the cursor was not checked, because stream '%s' did not answer", consume->source[0].name);
-}

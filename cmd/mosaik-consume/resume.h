@@ -8,6 +8,5 @@
 struct consumer_options resume_begin(struct consume *consume, const struct consumer_options *reader);
 /* For every fact of a consumer. Returns true if it has consumed the fact. */
 bool resume_on_fact(struct consume *consume, const struct streams_fact *fact);
-void resume_warn_at_exit(const struct consume *consume, int status);
 
 #endif

@@ -44,7 +44,7 @@ struct runner {
 	struct queue outcomes;       /* struct runner_outcome */
 	uint64_t started;
 	bool is_stopping;            /* runner_interrupt was called */
-	uint64_t interrupted;        /* number of the oldest command that was interrupted; UINT64_MAX: none */
+	uint64_t interrupted;        /* number of the oldest command that was interrupted or has failed; UINT64_MAX: none */
 	size_t parallel;
 	size_t depth;                /* the maximum of each slot's limit */
 	size_t room;                 /* records that the slots can take within their limits */
@@ -174,7 +174,6 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 	bool has_timed_out)
 {
 	unsigned long long offset = started->record.sequence;
-	const char *hint = runner->settings->as || runner->is_stopping ? "" : "; only a consumer group (--as) retries it";
 
 	if (end->was_not_started)   /* an earlier process may have read a pipelined record */
 		return runner->depth > 1 ? TASK_INTERRUPTED : TASK_NOT_STARTED;
@@ -187,18 +186,25 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 	if (has_lost_reader(runner, end))
 		return TASK_INTERRUPTED;
 	if (has_timed_out)
-		warn("an attempt at record %llu has failed: the command exceeded --job-timeout%s", offset, hint);
+		warn("an attempt at record %llu has failed: the command exceeded --job-timeout", offset);
 	else if (started->slot.persistent)
 		warn("an attempt at record %llu %s: %s", offset, runner->is_stopping ? "was interrupted" : "has failed",
 			persistent_command_failure(started->slot.persistent));
 	else
-		warn("'%s' exited with status %d for record %llu%s", runner->argv[0], end->status, offset, hint);
+		warn("'%s' exited with status %d for record %llu", runner->argv[0], end->status, offset);
 	return runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
 }
 
 static msec timeout_at(const struct runner *runner)
 {
 	return runner->settings->job_timeout > 0 ? msec_after(guardian_clock(), runner->settings->job_timeout) : MSEC_NEVER;
+}
+
+/* A plain consumer acknowledges in order, so a failure holds back all later records. A group member reports each result. */
+static void note_failure(struct runner *runner, uint64_t number)
+{
+	if (!runner->settings->as && !runner->settings->reply)
+		runner->interrupted = u64_min(runner->interrupted, number);
 }
 
 /* The record of the slot has ended. The next pipelined one, if any, takes its place. */
@@ -213,6 +219,8 @@ static void finish(struct runner *runner, struct started *started, struct guardi
 	record_argument_check_read(runner->argv, &end);
 	record->status = end.status;
 	record->result = result_of(runner, started, &end, has_timed_out);
+	if (record->result == TASK_FAILED)
+		note_failure(runner, started->number);
 	if (record->result != TASK_DONE && record->result != TASK_FAILED && !end.lease_was_over) {
 		runner->interrupted = u64_min(runner->interrupted, started->number);
 		ended->interrupted++;
@@ -334,6 +342,7 @@ static int start_in(struct runner *runner, struct started *place, struct runner_
 		outcome->result = TASK_FAILED;
 		outcome->status = EXIT_DATA;
 		runner->rejected++;
+		note_failure(runner, runner->started + 1);
 		return 0;
 	}
 	if (!slot->persistent)

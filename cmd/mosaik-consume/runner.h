@@ -57,7 +57,7 @@ struct runner_ended runner_reap(struct runner *runner);
  * record, it returns the exit status for the program. In the first case the record stays in the job; in the second, it has failed.
  */
 int runner_start(struct runner *runner);
-uint64_t runner_unfinished(const struct runner *runner);   /* commands from the oldest that runs or was interrupted on */
+uint64_t runner_unfinished(const struct runner *runner);   /* commands from the oldest that runs, was interrupted or has failed on */
 bool runner_is_idle(const struct runner *runner);   /* no job, and nothing runs */
 
 /* The records of a job whose commands were not started. Their offsets are consecutive for a group member. */

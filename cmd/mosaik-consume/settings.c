@@ -8,6 +8,7 @@
 
 #include "core/base/minmax.h"
 #include "cmd/shared/lease/persistent_command.h"
+#include "io/locate/tunnel.h"
 #include "io/os/host.h"
 #include "streams/records/criterion_text.h"
 
@@ -15,6 +16,8 @@
 
 #define PARALLEL_MAX 256
 #define PREFETCH_MAX 4096
+#define RANGE_WAIT 10000           /* msec; the default of -w with --to */
+#define RANGE_WAIT_TUNNEL 60000    /* the same through an exec: command, which may have to log in first */
 #define FIELD(member, type) OPTION_FIELD(struct consume_settings, member, type)
 
 static const struct option_row rows[] = {
@@ -35,7 +38,7 @@ static const struct option_row rows[] = {
 	{0, "arg", OPTION_FLAG, FIELD(style.argument, bool), NULL, NULL, "pass the record as the last argument of COMMAND"},
 	{0, "last", OPTION_POSITIVE, FIELD(last, uint64_t), "N", NULL, "peek at the last N records, and exit"},
 	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging, so nothing is deleted"},
-	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", "do not warn that read records may be deleted"},
+	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", "let --to or a filter delete a spool's records"},
 	{0, "no-sync", OPTION_FLAG, FIELD(no_sync, bool), NULL, NULL, "with --as: acknowledge before a file is synced"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", "send the output of COMMAND to the producer"},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM",
@@ -54,7 +57,7 @@ static const struct option_row rows[] = {
 		"select JSON records; also != < <= > >= and ~GLOB;\n"
 		"!= also matches records without FIELD"},
 	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", "MOSAIK_PARALLEL", "run up to N commands at a time (default 1)"},
-	{0, "strict", OPTION_FLAG, FIELD(strict, bool), NULL, "MOSAIK_STRICT", "exit with status 65 if a record is missed"},
+	{0, "strict", OPTION_FLAG, FIELD(strict, bool), NULL, "MOSAIK_STRICT", "stop at the first missed record"},
 	{0, "producer", OPTION_TEXTS, FIELD(producers, struct texts), "PEER", "MOSAIK_PRODUCERS",
 		"read only from PEER; repeatable"},
 	{0, "min-producers", OPTION_POSITIVE, FIELD(min_producers, uint64_t), "N", "MOSAIK_MIN_PRODUCERS",
@@ -64,7 +67,7 @@ static const struct option_row rows[] = {
 	{0, "max-rtt", OPTION_DURATION, FIELD(max_rtt, msec), "DUR", "MOSAIK_MAX_RTT",
 		"ignore producers with a round trip above DUR"},
 	{0, "max-record", OPTION_SIZE, FIELD(max_record, uint64_t), "SIZE", "MOSAIK_MAX_RECORD",
-		"skip records above SIZE (default 16M)"},
+		"skip records above SIZE (default: stop above 16M)"},
 	{.name = NULL}
 };
 
@@ -146,6 +149,18 @@ static void check(const void *of)
 	check_prefetch(settings);
 }
 
+/* A read that is meant to end by itself must not wait forever for its stream. */
+static void limit_wait(struct common *common)
+{
+	if (common->has_wait)
+		return;
+	common->has_wait = true;
+	common->wait = RANGE_WAIT;
+	for (size_t i = 0; i < common->peers.count; i++)
+		if (tunnel_is_command(common->peers.text[i]))
+			common->wait = RANGE_WAIT_TUNNEL;
+}
+
 static void read_limit(struct consume_settings *settings)
 {
 	struct given_position given = stream_offset_parse("--to", settings->to_text, POSITION_END, settings->wall);
@@ -155,7 +170,8 @@ static void read_limit(struct consume_settings *settings)
 	settings->to_date = given.date;
 	settings->end = true;
 	if (to.kind == ORIGIN_AGE && settings->from.kind == ORIGIN_AGE && settings->from.value < to.value)
-		warn("--from is later than --to, so no record is selected");
+		usage_error("--from is later than --to; give the earlier time first, as in --from -2h --to -1h");
+	limit_wait(&settings->common);
 }
 
 /* Returns the text of --from without a leading RUN:. */
@@ -192,8 +208,9 @@ static void read_cursor(struct consume_settings *settings)
 
 void settings_read(struct consume_settings *settings)
 {
-	const char *variable = getenv("MOSAIK_FRAMING");
+	const char *variable = getenv("MOSAIK_FRAMING"), *size = getenv("MOSAIK_MAX_RECORD");
 
+	settings->skips_oversized = (size && *size) || options_was_typed(&command, &settings->common, "max-record");
 	if (settings->style.protocol == WORKER_JSON)
 		settings->common.framing = FRAMING_JSON;
 	if (settings->style.protocol != WORKER_NONE || settings->style.argument)
@@ -235,6 +252,13 @@ enum access_verb settings_permission(const struct consume_settings *settings)
 	return settings->peek ? ACCESS_PEEK : settings->as || settings->reply ? ACCESS_WORK : ACCESS_READ;
 }
 
+bool settings_spares_spool(const struct consume_settings *settings)
+{
+	bool selects = settings->to.kind != LIMIT_NONE || settings->prefix || settings->where.count > 0;
+
+	return selects && !settings->as && !settings->peek && !settings->ack;
+}
+
 uint64_t settings_room(const struct consume_settings *settings, uint64_t most)
 {
 	return settings->count > 0 && settings->count < most ? settings->count : most;
@@ -252,6 +276,7 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 
 	options.wants_about = true;
 	options.from_run = settings->from_run;
+	options.spares_spool = settings_spares_spool(settings);
 	if (!settings->as && !settings->reply)
 		return options;
 	options.crew = options_id("--as", settings->as ? settings->as : "--reply");

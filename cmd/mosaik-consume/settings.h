@@ -44,10 +44,11 @@ struct consume_settings {
 	uint64_t parallel;             /* commands at a time */
 	uint64_t prefetch;             /* records that may wait for a command; 0: none */
 	uint64_t max_record;
+	bool skips_oversized;          /* --max-record was given; otherwise a larger record stops a plain consumer */
 	bool strict;
 	bool peek;
 	bool no_sync;
-	bool ack;                      /* see mismatch_check_drain */
+	bool ack;                      /* see settings_spares_spool */
 	bool ordered;
 	const char *order_by;
 	uint64_t attempts;             /* 0: not given; UINT64_MAX: inf */
@@ -64,6 +65,9 @@ extern const struct command command;
 void settings_read(struct consume_settings *settings);
 
 enum access_verb settings_permission(const struct consume_settings *settings);   /* needed for each stream */
+
+/* Whether the consumer refuses spools: it selects records, and the user has not chosen between --peek and --ack. */
+bool settings_spares_spool(const struct consume_settings *settings);
 
 uint64_t settings_room(const struct consume_settings *settings, uint64_t most);   /* records in flight, limited by -c */
 

@@ -59,6 +59,17 @@ void unserved_report(const struct unserved *unserved)
 			" meets the requirements; the last one: %s",
 			unwanted, name, network, lack);
 	else
-		report("no-producer", hints, "no producer of stream '%s'%s on network '%s' was found within the wait (-w)%s",
-			name, others, network, similar);
+		report("no-producer", hints, "no producer of stream '%s'%s on network '%s' was found%s%s", name, others,
+			network, unserved->common->has_wait ? " within the wait (-w)" : "", similar);
+}
+
+void unserved_report_unread(const char *stream, const struct id *peer)
+{
+	char name[ID_SHORT_SIZE];
+
+	id_format_short(peer, name);
+	report("no-producer", NULL,
+		"the output is incomplete: producer %s of stream '%s' did not serve this consumer within the wait (-w); "
+		"--producer or --producer-tag selects the others",
+		name, stream);
 }

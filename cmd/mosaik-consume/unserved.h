@@ -19,5 +19,7 @@ struct unserved {
 };
 
 void unserved_report(const struct unserved *unserved);
+/* For --to: this producer is in the catalog, but was not read. */
+void unserved_report_unread(const char *stream, const struct id *peer);
 
 #endif

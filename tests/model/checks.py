@@ -17,6 +17,7 @@ LOST = re.compile(r"error\[.*?\]: (\d+) records (?:were lost|were taken by nobod
 UNPROCESSED = re.compile(r"error\[.*?\]: (\d+) records are unprocessed|nobody came for (\d+) records")
 ANY_COUNT = re.compile(r"(\d+) records(?! are unprocessed| wait for| are held for)")
 MISSED = re.compile(r"error\[missed\]: (\d+) consumers")
+GAP = re.compile(r"warning: .*records .*were missed")
 INFINITY = float("inf")
 STOP_TIMEOUT = 1.8      # seconds; a program that takes longer after a signal has given up waiting, which it does after 2 s
 PIPE_ACK_DELAY = 5      # seconds that a consumer may take to notice that its pipe was read
@@ -195,7 +196,9 @@ class Checker:
             else:
                 allowed |= {"full": {74}, "closed": {141}, "missing": {127}, None: set()}[process.broken]
                 allowed |= {0, 1, 65, 74} if process.limited else set()
-                allowed |= {69} if {"--idle", "--for"} & set(process.arguments) else set()  # no producer answered
+                allowed |= {69} if {"--idle", "--for", "--to"} & set(process.arguments) else set()  # a producer is missing
+                if any(GAP.search(message) for message in process.messages):
+                    allowed -= {0, 1}
             if process.status not in allowed:
                 self.violate(2, f"{process.name} exited with the unexpected status {process.status}")
 

@@ -140,7 +140,7 @@ class Round:
         limits = [count, count, count + ["--strict"], ["--for", "400ms"], ["--idle", "300ms"], ["--timeout", "0.6"],
                   ["--end", "--min-producers", "1"]]
         if not reader.group and "--to" in self.available:
-            limits.append(["--to", "end"])
+            limits.append(["--to", "end", "--ack"])
         limit = self.rng.choice(limits)
         for _ in range(self.rng.randint(1, 3)):
             self.system.stop(self.system.live((reader, slot)))
@@ -403,7 +403,7 @@ class Round:
         """A plain consumer filters out the whole backlog before any group exists. The groups must still receive it."""
         system = self.system
         process = system.start_server(server, purpose="search")
-        search = system.start_consumer(self.world.onlooker, 0, ["--prefix", "no match", "--to", "end"])
+        search = system.start_consumer(self.world.onlooker, 0, ["--prefix", "no match", "--to", "end", "--ack"])
         system.expect(2, f"{search.name} does not reach the end", lambda: not search.running)
         system.stop(process)
 

@@ -12,7 +12,8 @@ USED = {
                   "--max-stall --keep --data --collect --rate --tee --undelivered --on-long --replies --retry --linger "
                   "--enqueue --follow --rewind --delete-group").split()),
     CONSUME: set((COMMON + "--count --as --reply --from --to --end --idle --for --producer-tag --prefix --where --parallel "
-                  "--strict --min-producers --peek --ordered --order-by --attempts --persistent --arg --prefetch").split()),
+                  "--strict --min-producers --peek --ordered --order-by --attempts --persistent --arg --prefetch "
+                  "--ack").split()),
 }
 
 EXCUSED_IN_BOTH = {
@@ -43,7 +44,6 @@ EXCUSED = {
               "--job-timeout": "only turns a slow command into a failed one",
               "--drain": "makes a signal stop the consumer as --for does",
               "--no-sync": "matters only in a power cut; see tests/cmd/synced_output.bats",
-              "--ack": "only suppresses messages",
               "--last": "is short for --peek with --from and --to"},
 }
 

@@ -132,6 +132,7 @@ def choose_reader(rng, reader, replies):
         reader.filtered = rng.random() < 0.2
         reader.refuses_big = rng.random() < 0.1
         options += rng.choice([["--prefix", '{"class":"a"'], ["--where", "class=a"]]) if reader.filtered else []
+        options += ["--ack"] if reader.filtered and not reader.group else []
         options += ["--max-record", RECORD_LIMIT] if reader.refuses_big else []
         options += ["--as", reader.name] + some(rng, 0.2, ["--from", "begin"]) if reader.group else []
     reader.options = options

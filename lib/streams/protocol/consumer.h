@@ -95,6 +95,7 @@ struct consumer_options {
 	struct stream_limit to;            /* not with a group. An older producer is left with ERROR_OLDER_RELEASE */
 	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
 	bool peeks;                        /* acknowledgements have no effect. As `to`, but it needs SKILL_PEEKING */
+	bool spares_spool;                 /* as `peeks`, but only at a producer whose `about` has is_spool */
 	bool wants_about;                  /* CONSUMER_SUBSCRIBED and CONSUMER_BATCH carry `about` */
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */

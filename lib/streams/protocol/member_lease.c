@@ -161,16 +161,6 @@ struct group_standing member_lease_standing(const struct consumer *consumer)
 	return all;
 }
 
-enum probe_need member_lease_probe_need(const struct consumer *consumer, enum time_limit limit, uint64_t records)
-{
-	if (records == 0)
-		return PROBE_REQUIRED;
-	if (limit == TIME_LIMIT_TOTAL || consumer->options.room == 0)
-		return PROBE_NEEDLESS;
-	/* An idle member of an ordered group also promises that the whole backlog is finished. */
-	return consumer->options.mode.order != ORDER_NONE ? PROBE_REQUIRED : PROBE_ADVISORY;
-}
-
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
 {
 	TABLE_EACH (struct source, source, &consumer->sources)
@@ -179,7 +169,7 @@ void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
 }
 
 /* The catalog hides a node that has stopped answering, so no source represents it. */
-static bool has_suspected_producer(const struct consumer *consumer, msec now)
+static const struct id *suspected_producer(const struct consumer *consumer, msec now)
 {
 	const struct catalog *catalog = consumer->streams->catalog;
 
@@ -191,9 +181,9 @@ static bool has_suspected_producer(const struct consumer *consumer, msec now)
 		if (peer->is_suspected && id_set_has(&card->streams, &consumer->options.stream) &&
 			(source == NULL || (source->state == SOURCE_ABSENT && !source->end_seen)) &&
 			peer_rule_judge(&consumer->options.producers, now, catalog, &card->peer).allowed)
-			return true;
+			return &card->peer;
 	}
-	return false;
+	return NULL;
 }
 
 bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
@@ -207,7 +197,29 @@ bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
 			return false;
 		}
 	}
-	return !has_suspected_producer(consumer, probed_at);
+	return suspected_producer(consumer, probed_at) == NULL;
+}
+
+static bool is_unread(const struct source *source)
+{
+	enum error reason = source->failed ? source->last_loss : OK;
+
+	if (source->leaders != NULL || source->state == SOURCE_ENDING || source->state == SOURCE_ENDED ||
+		source->state == SOURCE_ABSENT)
+		return false;
+	return reason != ERROR_STREAM_NOT_FOUND && reason != ERROR_NO_PERMISSION && !error_refuses_peer(reason);
+}
+
+bool member_lease_find_unread(const struct consumer *consumer, msec now, struct id *peer)
+{
+	const struct id *found = suspected_producer(consumer, now);
+
+	TABLE_EACH (const struct source, source, &consumer->sources)
+		if (is_unread(source))
+			found = &source->peer;
+	if (found != NULL)
+		*peer = *found;
+	return found != NULL;
 }
 
 void lease_clock_update(struct lease_clock *clock, msec now, msec since_boot)

@@ -37,19 +37,15 @@ msec member_lease_until(const struct streams *streams, link_id link, uint64_t of
 /* Combines the last reports of the connected producers. PROGRESS_PENDING takes precedence. */
 struct group_standing member_lease_standing(const struct consumer *consumer);
 
-enum time_limit { TIME_LIMIT_IDLE, TIME_LIMIT_TOTAL };
-enum probe_need {
-	PROBE_NEEDLESS,
-	PROBE_ADVISORY, /* the answers can only add a warning */
-	PROBE_REQUIRED /* without all answers, the consumer fails */
-};
-
-/* What a consumer needs from its producers before it exits at a time limit. records: the number that it has received. */
-enum probe_need member_lease_probe_need(const struct consumer *consumer, enum time_limit limit, uint64_t records);
 /* Any consumer may send RENEW as a probe. The answer follows the records that the producer has already sent. */
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out);
 /* Whether every known producer has ended, has refused the consumer, or has answered a probe of that time or later. */
 bool member_lease_is_answered(const struct consumer *consumer, msec probed_at);
+/*
+ * Finds a producer of the catalog whose end marker has not arrived, also a suspected one. Replicas do not count, nor do
+ * producers that no longer have the stream or that access control excludes. Returns false if there is none.
+ */
+bool member_lease_find_unread(const struct consumer *consumer, msec now, struct id *peer);
 
 /* Converts the end of a lease from the loop's clock, which stops during a suspension, to the boot clock. Starts zeroed. */
 struct lease_clock {

@@ -100,6 +100,8 @@ void source_send_request(const struct source *source, msec now, struct outbox *o
 		send_start(source, now, source->consumer->options.from, source->consumer->options.from_date, out);
 	if (source->consumer->options.wants_about && (source->skills & SKILL_ABOUT))
 		outbox_send(out, source->link->id, stream_wire_describe());
+	if (source->consumer->options.spares_spool && (source->skills & SKILL_ABOUT))
+		outbox_send(out, source->link->id, stream_wire_spare());
 	if (!group_mode_is_default(&source->consumer->options.mode))
 		outbox_send(out, source->link->id, stream_wire_mode(&source->consumer->options.mode));
 	if (source->consumer->options.room_max > source->consumer->options.room && (source->skills & SKILL_V0_6))

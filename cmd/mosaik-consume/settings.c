@@ -21,7 +21,7 @@
 #define FIELD(member, type) OPTION_FIELD(struct consume_settings, member, type)
 
 static const struct option_row rows[] = {
-	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit with status 0 after N records"},
+	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N records"},
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records in the consumer group NAME"},
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "with --as: keep order by FIELD"},
 	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "with --as: run all records in order"},

@@ -58,16 +58,16 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 }
 
 @test "a read consumes for every caller and every reader" {
-	row spool 'mosaik-consume --to end $s >out' 0 'add --peek' out '1 2 3'
-	row spool 'mosaik-consume --prefix 2 -c 1 $s >out' 0 'filtered out; add --peek' out 2
+	row spool 'mosaik-consume --to end $s >out' 64 'add --peek' 'mosaik-consume -c 3 $s' '1 2 3'
+	row spool 'mosaik-consume --ack --to end $s >out' 0 '' out '1 2 3'
+	row spool 'mosaik-consume --prefix 2 -c 1 $s >out' 64 'filtered out; add --peek' out ''
 	row spool 'mosaik-consume -c 1 $s' 0 '' 'mosaik-consume -c 1 $s' 2
 	row 'ready mosaik-produce --data d --linger inf -m 1 $s' 'mosaik-consume -e $s | gzip >out' 0 '' 'zcat <out' 1
 	row 'ready mosaik-produce --data d --linger inf -m 1 $s' 'mosaik-consume -e $s >/dev/null' 0 '' : ''
 	row memory 'mosaik-consume -e $s | tail -n +2 >out' 0 '' out '2 3'
 	row memory 'mosaik-consume -e $s | sort | head -n 1 >out' 0 '' out 1
 	row memory 'mosaik-consume -e --as g $s | wc -l >out' 0 '' out 3
-	row raw_rest 'mosaik-consume -e -F raw $s >out' 0 'not read in sequence' 'cat first out | wc -l' 20000
-	row raw_rest 'mosaik-consume -e -F raw --strict $s >out' 65 'not exactly one raw input' 'cat first out | wc -l' 20000
+	row raw_rest 'mosaik-consume -e -F raw $s >out' 65 'not exactly one raw input' 'cat first out | wc -l' 20000
 	row 'install /dev/null work' 'mosaik-consume -w 100ms $s ./work' 69 'put -- before a command' : ''
 	row : 'mosaik-consume -w 100ms $s python3 work.py' 69 'put -- before a command' : ''
 }
@@ -85,7 +85,7 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 	for worker in 'mosaik-consume -e $s' 'mosaik-consume -e --as g $s'; do
 		row memory "$worker -- echo {} >out" 0 'did not read the record' out '{} {} {}'
 	done
-	row memory 'mosaik-consume -e $s -- sh -c "echo ran; ./nosuch" >out' 0 '' out 'ran ran ran'
+	row memory 'mosaik-consume -e $s -- sh -c "echo ran; ./nosuch" >out' 65 'not acknowledged' out ran
 }
 
 @test "doubtful input has the same effect for every caller" {

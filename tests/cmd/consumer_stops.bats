@@ -77,7 +77,7 @@ stalled() {
 @test "-W stops a filtering consumer at a record boundary" {
 	seq 999999 >in
 	serve in
-	stalled --prefix 1 -W "$(scaled 3)"
+	stalled --ack --prefix 1 -W "$(scaled 3)"
 	status_of "$consumer"
 	[ "$exit_status" = 124 ]
 	cat <&6 >first
@@ -160,13 +160,13 @@ stalled() {
 	[ ! -s failed ]
 }
 
-@test "--strict starts no command after the one that failed" {
+@test "a plain consumer starts no command after the one that failed" {
 	seq 5 >in
 	serve in
-	run -65 mosaik-consume --strict s -- sh -c 'read -r n; echo "$n" >>started; [ "$n" != 2 ]'
+	run -65 mosaik-consume s -- sh -c 'read -r n; echo "$n" >>started; [ "$n" != 2 ]'
 	[ "$(cat started)" = "$(seq 2)" ]
 	drain
-	[ "$(rest)" = "$(seq 3 5)" ]
+	[ "$(rest)" = "$(seq 2 5)" ]
 }
 
 @test "--for starts no more commands of a batch" {

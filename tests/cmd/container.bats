@@ -32,8 +32,8 @@ no_zombie() { ! ps --ppid "$1" -o stat= | grep -q Z; }
 	touch go
 	eventually lines gone 3
 	eventually no_zombie "$init"
-	STATUS=3 contained mosaik-consume -q --strict t -- ./leaves-somebody
-	mosaik-produce -q -m x t -W "$(scaled 10)"
+	STATUS=3 contained mosaik-consume -q t -- ./leaves-somebody
+	run -69 mosaik-produce -q -m x t -W "$(scaled 10)"
 	status_of "$pid"
 	[ "$exit_status" = 65 ]
 }

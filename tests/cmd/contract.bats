@@ -120,12 +120,12 @@ without_reader() {
 	status_of "$consumer"
 	[ "$exit_status $(cat err)" = "74 mosaik-consume: error[vanished]: 1 producers disconnected without an end marker and did not reconnect" ]
 	# A command that fails.
-	strict() { exec mosaik-consume -q --strict "$@" s -- false; }
-	ready strict 2>err
+	failing() { exec mosaik-consume -q "$@" s -- false; }
+	ready failing 2>err
 	consumer=$pid
 	mosaik-produce -q -m x s || true
 	status_of "$consumer"
-	[ "$exit_status $(cat err)" = "65 mosaik-consume: error[command]: a command failed (--strict)" ]
+	[[ "$exit_status $(cat err)" == "65 mosaik-consume: error[command]: a command failed, "* ]]
 }
 
 @test "a read whose member goes says who went, and nothing about changes" {

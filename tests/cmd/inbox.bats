@@ -368,7 +368,7 @@ hole_then_acknowledged() {
 
 @test "--to acknowledges the records that it reads and leaves the others in the spool" {
 	seq 0 9 | store
-	drain --to 4
+	drain --ack --to 4
 	[ "$produced $consumed" = '0 0' ]
 	is out "$(seq 0 3)"
 	drain

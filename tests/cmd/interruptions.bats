@@ -226,9 +226,9 @@ stopped_between_records() {
 	run -65 mosaik-produce --data d --linger 0 s </dev/null
 	[[ $output == *'1 records are unprocessed'* ]]
 	serve --data d
-	run -65 --separate-stderr mosaik-consume --to end s
+	run -65 --separate-stderr mosaik-consume --ack --to end s
 	[ "$output" = intact ]
-	mosaik-consume --to end s
+	mosaik-consume --ack --to end s
 }
 
 @test "--to end reports a damaged inbox file of an earlier run, and only once" {
@@ -236,8 +236,8 @@ stopped_between_records() {
 	sed -i s/broken/BROKEN/ d/*/inbox/*.records
 	run -65 mosaik-produce --data d --linger 0 s </dev/null
 	serve --data d
-	run -65 mosaik-consume --to end s
-	mosaik-consume --to end s
+	run -65 mosaik-consume --ack --to end s
+	mosaik-consume --ack --to end s
 }
 
 @test "--peek --to end shows enqueued jobs while the producer waits for its workers" {
@@ -250,8 +250,6 @@ stopped_between_records() {
 
 @test "--to end names a stream without a producer, and fails after -w" {
 	serve --keep 1M
-	run -0 mosaik-consume --to end s typo
-	[[ $output == *"warning: stream 'typo' was not read"* ]]
 	run -69 mosaik-consume -w 1 --to end typo s
 	[[ $output == *"error[no-producer]"*"'typo'"* ]]
 }

@@ -14,7 +14,7 @@ load helper
 	ln -s "$MOSAIK_BIN/mosaik-produce" faulty/
 	cat >faulty/mosaik-consume <<-EOF
 		#!/bin/bash
-		exec "$MOSAIK_BIN/mosaik-consume" --where class=a "\$@"
+		exec "$MOSAIK_BIN/mosaik-consume" --ack --where class=a "\$@"
 	EOF
 	chmod +x faulty/mosaik-consume
 	TMPDIR=$PWD run "$BATS_TEST_DIRNAME/../model/run" faulty --seed 521

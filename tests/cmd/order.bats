@@ -139,11 +139,10 @@ blocks_one_key() { # own|replicated
 	run -69 consume --ordered --idle "$(scaled 3)" --for 1h -- sh -c "kill -KILL $server"
 }
 
-@test "without an order, --idle warns of a dead producer" {
+@test "nor does --idle of a group without an order" {
 	serve own
 	events a a | publish own
-	run -0 consume --idle "$(scaled 3)" -- sh -c "kill -KILL $server"
-	[[ $output == *"may not be empty"* ]]
+	run -69 consume --idle "$(scaled 3)" -- sh -c "kill -KILL $server"
 }
 
 @test "a command that fails because stdout has no reader stops the member, and costs no attempt" {

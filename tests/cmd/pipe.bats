@@ -177,7 +177,7 @@ law() {
 
 @test "nothing within --idle: 1 and silence from a producer, 69 if there is none or it is frozen" {
 	run --separate-stderr -69 mosaik-consume --idle 200ms s
-	[[ -z $output && $stderr == *"error[no-producer]: it is unknown whether stream 's' has records"* ]]
+	[[ -z $output && $stderr == *"error[no-producer]: it is unknown whether stream 's' has unread records"* ]]
 	mkfifo input
 	ready mosaik-produce s <>input
 	run --separate-stderr -1 mosaik-consume -w "$(scaled 20)" --idle "$(scaled 2)" s

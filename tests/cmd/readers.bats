@@ -5,7 +5,7 @@ load delivery
 
 @test "records that only filters have passed stay for a later group, also after a restart" {
 	printf '%s\n' a1 b1 a2 | store
-	drain --prefix b
+	drain --ack --prefix b
 	[ "$produced $consumed $(cat out)" = '0 0 b1' ]
 	drain --as alerts --prefix a
 	is out $'a1\na2'
@@ -110,6 +110,6 @@ load delivery
 	stop "$first"
 	background wide 1 4000 >feed
 	eventually grep -e 'gets 3 older records.*--from 0 --to 3' producer.err
-	[ "$(mosaik-consume --from 0 --to 3 s)" = "$(seq 3)" ]
+	[ "$(mosaik-consume --ack --from 0 --to 3 s)" = "$(seq 3)" ]
 	eventually has_lines 4000 out
 }

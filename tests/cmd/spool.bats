@@ -65,7 +65,7 @@ load delivery
 	background mosaik-produce --data d s <input 2>producer.err
 	producer=$pid
 	eventually grep -q full producer.err
-	ready mosaik-consume --prefix none s
+	ready mosaik-consume --ack --prefix none s
 	exits 0 "$producer"
 	grep 'records that all consumers filtered out were deleted' producer.err
 }
@@ -471,7 +471,7 @@ stop_before_slow_reader() {
 	background sh -c 'exec <pipe; flock -s gate true; exec cat >out'
 	ready mosaik-consume s >pipe 2>consumer.err
 	slow=$pid
-	ready mosaik-consume ${fast_prefix:+--prefix "$fast_prefix"} s >fast 2>fast.err
+	ready mosaik-consume ${fast_prefix:+--ack --prefix "$fast_prefix"} s >fast 2>fast.err
 	serve --data d --min-consumers 2 "$@"
 	cat input >&8
 	eventually has_lines "$(grep -c "^${fast_prefix-}" input)" fast
@@ -541,7 +541,7 @@ restart_before_slow_reader() {
 # stop_beside_filter CONSUMER_OPTIONS PRODUCER_OPTION...: a plain consumer is stopped with 5 records, of which the other one wants 1.
 stop_beside_filter() {
 	# shellcheck disable=SC2086 # the options are several words
-	ready mosaik-consume $1 --prefix 3 s >other
+	ready mosaik-consume $1 --ack --prefix 3 s >other
 	close_gate
 	background mosaik-consume s -- sh -c 'cat >first; flock -s gate true'
 	local plain=$pid

@@ -34,8 +34,8 @@ reads_ranges() { # OPTION...
 	reads '2 3' "$@" --from "$(TZ=ABC+8 after 1 -Iseconds)" --to end
 	reads '' "$@" --from begin --to 2001-01-01
 	reads '0 1 2 3' "$@" --from begin --to -0s
-	reads '' "$@" --from -12h --to -60h
-	grep 'later than --to' err
+	run -64 mosaik-consume "$@" --from -12h --to -60h s
+	[[ $output == *'later than --to'* ]]
 }
 
 @test "a range of a replicated stream can start and end at a time" {

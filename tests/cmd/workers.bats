@@ -140,8 +140,8 @@ open_gate() { flock -u 8; }
 
 @test "--job-timeout works without a group and with --reply, and spares the children of a command that succeeds" {
 	offer memory a
-	run -65 mosaik-consume "$name" -c 1 --strict --job-timeout 50ms -- tail -f /dev/null
-	[[ $output == *"exceeded --job-timeout; only a consumer group"* ]]
+	run -65 mosaik-consume "$name" -c 1 --job-timeout 50ms -- tail -f /dev/null
+	[[ $output == *"exceeded --job-timeout"*"not acknowledged"* ]]
 	close_gate
 	background mosaik-consume --reply -c 1 --job-timeout 1h upper -- sh -c 'flock gate touch spared & tr a-z A-Z'
 	[ "$(mosaik-produce --replies -W "$(scaled 60)" -m hello upper)" = HELLO ]

@@ -6,6 +6,7 @@
 
 #include "streams/protocol/stream_tally.h"
 #include "streams/protocol/dedup_log.h"
+#include "streams/protocol/member_lease.h"
 #include "core/wire/skill.h"
 
 #define OLDER (SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING)
@@ -314,6 +315,41 @@ static void a_limit_needs_a_newer_producer(void **state)
 	alone_free(&a);
 }
 
+static void a_producer_is_unread_until_its_end_arrives(void **state)
+{
+	struct alone a = alone_with((struct consumer_options){.to = {LIMIT_END, 0}});
+	struct id peer = {{0}};
+
+	(void)state;
+	assert_true(member_lease_find_unread(a.consumer, a.now, &peer));
+	assert_true(id_equal(&peer, &a.peer));
+	link_id link = start(&a, &plain, RUN(1), 0).link;
+	assert_true(member_lease_find_unread(a.consumer, a.now, &peer));
+	end_without_records(&a, link);
+	assert_false(member_lease_find_unread(a.consumer, a.now, &peer));
+	alone_free(&a);
+}
+
+static void a_failed_producer_is_unread_unless_it_has_nothing_for_this_host(void **state)
+{
+	static const struct {
+		enum error reason;
+		bool is_unread;
+	} cases[] = {{ERROR_IDLE, true}, {ERROR_NOT_ALLOWED, true}, {ERROR_NO_CAPACITY, true}, {ERROR_STREAM_NOT_FOUND, false},
+		{ERROR_NO_PERMISSION, false}, {ERROR_PEER_REVOKED, false}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct alone a = alone_with((struct consumer_options){.to = {LIMIT_END, 0}});
+		struct id peer;
+
+		lose(&a, next_connect(&a), cases[i].reason);
+		next_fact(&a, CONSUMER_LOST);
+		assert_int_equal(member_lease_find_unread(a.consumer, a.now, &peer), cases[i].is_unread);
+		alone_free(&a);
+	}
+}
+
 static void an_oversized_record_is_reported_with_its_size(void **state)
 {
 	struct alone a = alone_with((struct consumer_options){.room = 0});
@@ -574,6 +610,8 @@ int main(void)
 		cmocka_unit_test(restored_data_marks_the_offsets_that_were_read),
 		cmocka_unit_test(the_limit_is_fixed_by_the_first_connection),
 		cmocka_unit_test(a_limit_needs_a_newer_producer),
+		cmocka_unit_test(a_producer_is_unread_until_its_end_arrives),
+		cmocka_unit_test(a_failed_producer_is_unread_unless_it_has_nothing_for_this_host),
 		cmocka_unit_test(an_oversized_record_is_reported_with_its_size),
 		cmocka_unit_test(only_the_oversized_record_of_a_filtered_batch_is_skipped),
 		cmocka_unit_test(a_member_reports_an_oversized_record_as_failed),

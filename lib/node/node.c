@@ -7,8 +7,9 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
-#include "core/wire/level.h"
+#include "core/wire/skill.h"
 #include "node/node_internal.h"
+#include "node/node_obsolete.h"
 #include "node/node_probe.h"
 #include "node/node_refusal.h"
 
@@ -54,10 +55,8 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	node->announce = announce_new(&(struct announce_options){.catalog = &node->catalog, .identity = options->identity,
 		.crypto = options->crypto, .log = options->log, .seed = rng_next(&rng), .guest = options->guest}, now, wall);
 	node->first_start = announce_card(node->announce)->version.start;
-	announce_card(node->announce)->skills |= SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING |
-		SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE |
-		SKILL_SNAPSHOT_READS | SKILL_JOB_STAMPS;
-	announce_card(node->announce)->skills |= SKILL_PEEKING | SKILL_ROLL_CALL | SKILL_DAMAGE_COUNT | SKILL_REPLICATED;
+	announce_card(node->announce)->skills = SKILLS_OF_0_7 | SKILL_V0_8 | options->traits |
+		(options->relays ? SKILL_RELAYING : 0) | (options->shares ? SKILL_ONE_CONNECTION : 0);
 	node->exchange = exchange_new(&(struct exchange_options){.catalog = &node->catalog, .log = options->log,
 		.seed = rng_next(&rng), .guest = options->guest}, now);
 	node->streams = streams_new(&(struct streams_options){.self = options->identity->public_key, .log = options->log,
@@ -68,10 +67,6 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	node->group_seed = rng_next(&rng);
 	node->reports = reports_new(node);
 	node->started_at = now;
-	announce_card(node->announce)->skills |= SKILL_REPORTING | SKILL_HEALTH | SKILL_LOCK_LIST | SKILL_CALM |
-		SKILL_CHAINS | (options->relays ? SKILL_RELAYING : 0) | (options->shares ? SKILL_ONE_CONNECTION : 0);
-	announce_card(node->announce)->skills |= SKILL_ORDER | SKILL_ABOUT | level_markers(level_latest());
-	announce_card(node->announce)->skills |= SKILL_CERTIFIED_NAMES | SKILL_SESSIONS | SKILL_POSTS | options->traits;
 	card_set_host(announce_card(node->announce), options->host);
 	return node;
 }
@@ -263,6 +258,7 @@ void node_tick(struct node *node, msec now)
 	node_judge_tickets(node, now);
 	node_tick_clients(node, now);
 	node_refusal_tick(node, now);
+	node_obsolete_tick(node, now);
 	node_probe_tick(node, now);
 	if (catalog_deadline(&node->catalog) <= now)
 		catalog_purge(&node->catalog, now);
@@ -276,6 +272,7 @@ msec node_deadline(const struct node *node)
 	due = msec_min(due, node_tickets_deadline(node));
 	due = msec_min(due, node_names_deadline(node));
 	due = msec_min(due, node_refusal_deadline(node));
+	due = msec_min(due, node_obsolete_deadline(node));
 	due = msec_min(due, node_probe_deadline(node));
 	for (enum protocol protocol = 0; protocol < PROTOCOL_COUNT; protocol++) {
 		struct port port = port_of(node, protocol, 0);

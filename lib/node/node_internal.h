@@ -115,6 +115,7 @@ struct node {
 	struct address rival_address;
 	link_id rival_link;            /* 0: none */
 	bool rival_told;               /* our owner was told of it */
+	msec obsolete_until;           /* see node_obsolete.h; 0: no such node is known */
 	enum error refusal;            /* this and the next six: see node_refusal.h */
 	msec refusal_due;              /* of NODE_REFUSED; 0: none is due */
 	msec refusal_until;

@@ -8,6 +8,7 @@
 #include "mesh/discovery/announce.h"
 #include "node/node_internal.h"
 #include "node/node_card.h"
+#include "node/node_obsolete.h"
 
 #define HINTS_MAX 256
 
@@ -108,12 +109,12 @@ void node_refusal_review(struct node *node, msec now)
 	enum error reason = node->options.guest ? OK : cut_off_reason(node);
 	struct id note;
 
+	permit_set_excluded(node->groups, now, error_refuses_us(reason) || node_obsolete_is_near(node));
 	if (reason == node->cut_off)
 		return;
 	node->cut_off = reason;
 	note = note_of(&node->catalog.self);
 	node_note_set(node, now, &note, reason == OK ? NULL : error_name(reason));
-	permit_set_excluded(node->groups, now, error_refuses_us(reason));
 }
 
 void node_refusal_tick(struct node *node, msec now)

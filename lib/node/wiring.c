@@ -21,6 +21,7 @@
  */
 #include "core/base/memory.h"
 #include "node/node_internal.h"
+#include "node/node_obsolete.h"
 #include "node/node_refusal.h"
 #include "mesh/discovery/replica_note.h"
 
@@ -348,6 +349,8 @@ static bool settle_announce(struct node *node, msec now)
 			exchange_neighbour_down(node->exchange, &fact.peer, &node->outbox);
 		else
 			note_seed_failure(node, &fact);
+		if (fact.bootstrap && fact.reason == ERROR_OLDER_RELEASE)
+			node_obsolete_met(node, now);   /* a node of 0.2 fails before it presents an entry */
 		told.kind = fact.bootstrap ? NODE_BOOTSTRAP_FAILED : NODE_NEIGHBOUR_DOWN;
 		break;
 	case ANNOUNCE_ENTRY_SIGNED:

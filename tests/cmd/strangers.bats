@@ -27,10 +27,10 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 	[ "$(grep heard heard | sort -u | wc -l)" = 1 ]
 }
 
-@test "a node of the first release is named as such: one line, and 76" {
-	stranger 400
+@test "a node of an older release is named as such, with the upgrade path: one line, and 76" {
+	stranger 104
 	run -76 mosaik-catalog --no-local -p "$there" peers
-	[[ $output == *"runs an older, incompatible version"* ]]
+	[[ $output == *"runs an older, incompatible version: upgrade 0.6 or earlier through 0.7"* ]]
 	[ "${#lines[@]}" = 1 ]
 	background mosaik-consume -p "$there" events 2>consume.err
 	eventually said_once "the node at $there runs an older, incompatible version" consume.err
@@ -48,7 +48,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 }
 
 @test "whoever waits for a network asks less and less often" {
-	stranger 400
+	stranger 104
 	began=$(now_ms)
 	background mosaik-catalog --no-local -p "$there" watch 2>watch.err
 	eventually was_dialled 19
@@ -60,7 +60,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 	ready mosaik-bootstrap -b 127.0.0.1:0 --write-addr address 2>bootstrap.err >/dev/null
 	PATH=$(dirname "$MOSAIK_BIN")/tests/net:$PATH
 	for _ in 1 2 3; do
-		run -0 hostile first-release "$(cat address)" "$MOSAIK_NETWORK"
+		run -0 hostile older-release "$(cat address)" "$MOSAIK_NETWORK"
 		[ "$output" = "closed: application 100" ]
 	done
 	run -0 hostile later-release "$(cat address)" "$MOSAIK_NETWORK"

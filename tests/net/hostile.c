@@ -130,18 +130,9 @@ static void next_release(struct hostile *hostile)
 	send_hello(hostile, hello_with(hostile, &hostile->network, (struct hello_range){HELLO_HIGHEST, HELLO_HIGHEST + 1}, NULL));
 }
 
-/* [1, proof, entry] */
-static void first_release(struct hostile *hostile)
+static void older_release(struct hostile *hostile)
 {
-	struct buffer out = {0};
-	struct id proof = {{1}};
-
-	cbor_put_array(&out, 3);
-	cbor_put_uint(&out, 1);
-	cbor_put_id(&out, &proof);
-	cbor_put_bytes(&out, bytes_of(NULL, 0));
-	send_hello(hostile, blob_copy(buffer_bytes(&out)));
-	buffer_fini(&out);
+	send_hello(hostile, hello_with(hostile, &hostile->network, (struct hello_range){2, HELLO_LOWEST - 1}, NULL));
 }
 
 static void let_in(struct hostile *hostile)
@@ -194,8 +185,10 @@ static struct quic_stream *new_stream(struct hostile *hostile)
 {
 	struct quic_stream *stream = quic_stream_open(hostile->connection);
 
-	if (stream)
-		quic_stream_set_owner(stream, hostile);
+	if (!stream)
+		return NULL;
+	quic_stream_set_owner(stream, hostile);
+	quic_stream_send_raw(stream, bytes_of(&(uint8_t){(uint8_t)hostile->protocol}, 1));
 	return stream;
 }
 
@@ -246,7 +239,7 @@ static void large_wish(struct hostile *hostile)
 static const struct attack attacks[] = {
 	{.name = "wrong-network", .ready = wrong_network},
 	{.name = "zero-proof", .ready = zero_proof},
-	{.name = "first-release", .ready = first_release},
+	{.name = "older-release", .ready = older_release},
 	{.name = "next-release", .ready = next_release, .proven = let_in},
 	{.name = "later-release", .ready = later_release},
 	{.name = "truncated-hello", .ready = truncated_hello},

@@ -320,7 +320,7 @@ const char *diagnosis_seed_text(const struct dial *node, const struct diagnosis_
 	if (seed->failure == ERROR_WRONG_PEER)
 		return "that peer has another peer id than the one in -p";
 	if (error_is_of_release(seed->failure))
-		return "that peer runs an incompatible version: upgrade the older of the two";
+		return "that peer runs an incompatible version: upgrade the older of the two, one version at a time";
 	if (seed->address.port == 0)
 		return "a name has no address, or an exec: command does not answer: see the log of that node";
 	if (seed->failure == ERROR_REFUSED)

@@ -7,6 +7,7 @@
 #ifndef WIRE_SKILL_H
 #define WIRE_SKILL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* A set of capabilities is a uint64_t. They are macros because the constants of an enum must fit an int. */
@@ -45,6 +46,15 @@
 #define SKILL_V0_6 SKILL_BIT(30) /* the node runs 0.6 or later: the messages and log commands that 0.6 added */
 #define SKILL_V0_7 SKILL_BIT(31) /* the same for 0.7 */
 #define SKILL_V0_8 SKILL_BIT(32) /* the same for 0.8 */
+
+/* What every node of 0.7 or later announces: bits 0 to 31, except those that depend on its options. */
+#define SKILLS_OF_0_7 ((SKILL_V0_8 - 1) & ~(SKILL_RELAYING | SKILL_ONE_CONNECTION | SKILL_TICKETS))
+
+/* Whether a card belongs to a node of 0.6 or earlier. Bit 8 tells a node from a third-party client that presents a card. */
+static inline bool skills_are_obsolete(uint64_t skills)
+{
+	return (skills & (SKILL_BIT(8) | SKILL_V0_7)) == SKILL_BIT(8);
+}
 
 /* Not a capability: the node has a data directory. level.c uses bit 62, and those from 60 downwards. */
 #define SKILL_DURABLE SKILL_BIT(61)

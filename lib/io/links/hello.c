@@ -14,7 +14,6 @@
 
 #define HELLO_ITEMS 4
 #define HELLO_ITEMS_MAX 64      /* with those of later releases */
-#define FIRST_VERSION 1         /* the one without a range */
 #define SIZE_PREFIX 4
 
 /* A guest, and a node that says little about itself, look alike; others show how often their entry doubled. */
@@ -209,8 +208,8 @@ static struct hello_range read_range(struct cbor *in)
 {
 	struct hello_range range = {.lowest = (uint16_t)cbor_uint_up_to(in, UINT16_MAX)};
 
-	range.highest = range.lowest == FIRST_VERSION ? FIRST_VERSION : (uint16_t)cbor_uint_up_to(in, UINT16_MAX);
-	if (range.lowest < FIRST_VERSION || range.highest < range.lowest)
+	range.highest = (uint16_t)cbor_uint_up_to(in, UINT16_MAX);
+	if (range.lowest == 0 || range.highest < range.lowest)
 		cbor_fail(in);
 	return range;
 }
@@ -240,6 +239,13 @@ enum error hello_decode(struct bytes message, struct hello_range ours, struct he
 	if (error == OK)
 		*out = hello;
 	return error;
+}
+
+enum error hello_check_release(const struct hello_lookup *lookup, const struct hello *hello, struct bytes entry)
+{
+	if (hello->speaks.highest > HELLO_LOWEST || entry.size == 0 || !lookup->refuses)
+		return OK;
+	return lookup->refuses(lookup->self, entry) ? ERROR_OLDER_RELEASE : OK;
 }
 
 unsigned hello_version(struct hello_range ours, struct hello_range theirs)

@@ -12,13 +12,14 @@
  * A sender with a host file adds its credentials (access/access.h). They are sealed like the entry, under the key "credentials".
  * If such a hello has no `seen`, an empty byte string takes its place.
  *
- * A client of one store seals 0 || size || query || padding, which an older acceptor reads as an empty entry. The acceptor then
+ * A client of one store seals 0 || size || query || padding, which counts as an empty entry. The acceptor then
  * presents only the part of its entry that the query selects.
  *
  * lowest and highest say which versions of the protocols the sender speaks. Both sides go on with the highest that they have in
  * common, so a release can talk to the one before it. What a later release adds stands behind the entry, and is stepped over.
- * The range itself stays where it is in every release. The first release had a hello [1, proof, entry], which counts as a range
- * of 1 to 1; it takes any later hello for malformed.
+ * The range itself stays where it is in every release.
+ *
+ * Releases 0.3 to 0.7 all speak version 4, so only the entry shows whether such a peer is too old. Version 5 has the same messages.
  */
 #ifndef NET_HELLO_H
 #define NET_HELLO_H
@@ -34,10 +35,8 @@
 struct hello_range {
 	uint16_t lowest, highest;
 };
-#define HELLO_LOWEST 2           /* what this release speaks */
-#define HELLO_HIGHEST 4
-#define HELLO_NAMES_STREAMS 3    /* from this version on, the first byte of each stream but that of the hello is its enum protocol */
-#define HELLO_CREDENTIALS 4      /* from this version on, the hello may carry credentials, and policies may follow it */
+#define HELLO_LOWEST 4           /* what this release speaks */
+#define HELLO_HIGHEST 5
 
 enum hello_role { HELLO_DIALER, HELLO_ACCEPTOR };   /* as the byte in the proof */
 
@@ -66,10 +65,11 @@ struct hello_query {
 	uint8_t data[HELLO_QUERY_MAX];
 };
 
-/* The owner's side of such queries. Zero-initialised, it sends none and ignores those of peers. */
+/* The owner's part in a hello. Zero-initialised, it sends no query, ignores those of peers, and refuses no entry. */
 struct hello_lookup {
 	struct bytes (*query)(void *self);                        /* ours, of at most HELLO_QUERY_MAX bytes; empty: none */
 	struct blob *(*excerpt)(void *self, struct bytes query);  /* taken; replaces our entry; NULL: it does not */
+	bool (*refuses)(void *self, struct bytes entry);          /* whether its node is too old; see hello_check_release */
 	void *self;
 };
 
@@ -99,6 +99,8 @@ struct blob *hello_encode(const struct hello *hello);
  * hello was not read.
  */
 MUST_CHECK enum error hello_decode(struct bytes message, struct hello_range ours, struct hello *out);
+/* Call it for a peer that is otherwise admitted. ERROR_OLDER_RELEASE: it speaks version 4 only, and the owner refuses its entry. */
+MUST_CHECK enum error hello_check_release(const struct hello_lookup *lookup, const struct hello *hello, struct bytes entry);
 /* The version that two ranges have in common; there is one, once hello_decode has accepted the peer's. */
 unsigned hello_version(struct hello_range ours, struct hello_range theirs);
 

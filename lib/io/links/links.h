@@ -72,7 +72,7 @@ struct links_options {
 	const struct log *log;              /* borrowed; NULL: silent */
 	size_t stream_frame_max;            /* largest message of streams, in bytes; 0: FRAME_STREAMS_MAX */
 	size_t stream_asked_max;            /* the same on links that peers open, which carry only requests; 0: as above */
-	bool shares;                        /* links of all protocols to a peer that we dial use one connection, if it knows how */
+	bool shares;                        /* links of all protocols to a peer that we dial use one connection */
 	struct access *access;              /* borrowed; NULL: no host file, so every peer with the network secret is admitted */
 	peer_check_sink *on_peer_check;   /* may be NULL */
 	struct client_intake *intake;       /* borrowed; NULL: the messages of clients never wait */

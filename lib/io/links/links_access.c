@@ -25,8 +25,7 @@ static void report(const struct connection *connection, enum error outcome)
 
 enum error links_access_admit(struct connection *connection, const struct hello_speaker *peer, const struct hello *hello)
 {
-	struct bytes sealed = connection->version >= HELLO_CREDENTIALS ? hello->credentials : (struct bytes){.size = 0};
-	enum error error = peer_access_decide(&connection->admission, &connection->links->keys, peer, sealed);
+	enum error error = peer_access_decide(&connection->admission, &connection->links->keys, peer, hello->credentials);
 
 	report(connection, error);
 	if (error != OK)

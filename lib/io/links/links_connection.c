@@ -61,8 +61,6 @@ static bool carries(const struct connection *connection, enum protocol protocol)
 {
 	if (connection->protocol == protocol)
 		return true;
-	if (connection->version < HELLO_NAMES_STREAMS)
-		return false;
 	return (connection->protocol == PROTOCOL_ANNOUNCE && protocol == PROTOCOL_CATALOG_SYNC) ||
 		(connection->links->options.shares && connection->dialled);
 }
@@ -87,8 +85,8 @@ struct connection *links_connection_share(const struct links *links, const struc
 	struct connection *newest = NULL;
 
 	LIST_EACH_OF(struct connection, connection, node, &links->connections) {
-		if (connection->proven && !connection->faulted && connection->version >= HELLO_NAMES_STREAMS &&
-			id_equal(&connection->peer, peer) && !links_redial_is_silent(connection))
+		if (connection->proven && !connection->faulted && id_equal(&connection->peer, peer) &&
+			!links_redial_is_silent(connection))
 			newest = connection;
 	}
 	if (newest)
@@ -133,10 +131,8 @@ static void send_hello(struct connection *connection, const struct hello_query *
 		connection->dialled ? HELLO_DIALER : HELLO_ACCEPTOR);
 	struct blob *sealed = hello_seal_lookup(&links->keys, &self, buffer_bytes(&links->hello), &links->options.lookup, asked);
 	struct hello hello = {.speaks = links->tuning.speaks, .proof = hello_proof(&links->keys, &self), .sealed = blob_bytes(sealed)};
-	struct blob *credentials = NULL;
+	struct blob *credentials = peer_access_present(&connection->admission, &links->keys, &self);
 
-	if (links->tuning.speaks.highest >= HELLO_CREDENTIALS)
-		credentials = peer_access_present(&connection->admission, &links->keys, &self);
 	if (credentials)
 		hello.credentials = blob_bytes(credentials);
 	if (!connection->dialled && quic_remote(connection->quic).detour == 0)
@@ -149,7 +145,7 @@ static void send_hello(struct connection *connection, const struct hello_query *
 	blob_drop(sealed);
 }
 
-/* Checks the peer's proof and certificate, appends the entry that it presents, and reads its query. */
+/* Checks the peer's proof, certificate and release, appends the entry that it presents, and reads its query. */
 static enum error judge(struct connection *connection, const struct hello *hello, struct buffer *entry, struct hello_query *asked)
 {
 	const struct links *links = connection->links;
@@ -164,7 +160,8 @@ static enum error judge(struct connection *connection, const struct hello *hello
 	hello_open_query(&links->keys, &peer, hello->sealed, asked);
 	connection->version = hello_version(links->tuning.speaks, hello->speaks);
 	connection->is_guest = entry->size == 0;
-	return links_access_admit(connection, &peer, hello);
+	error = links_access_admit(connection, &peer, hello);
+	return error != OK ? error : hello_check_release(&links->options.lookup, hello, buffer_bytes(entry));
 }
 
 void links_connection_ready(struct connection *connection)
@@ -324,8 +321,7 @@ void links_connection_closed(struct connection *connection, const struct quic_en
 {
 	struct address remote = quic_remote(connection->quic);
 	bool is_refused = end->by_peer && connection->dialled && connection->ready && !connection->proven;
-	/* The first release has no better word for a hello of a later one. */
-	enum error reason = is_refused && end->reason == ERROR_MALFORMED ? ERROR_OLDER_RELEASE : end->reason;
+	enum error reason = end->reason;
 
 	/* The peer may replace the connection first. Its close then arrives, or a stateless reset, which has the code 0. */
 	if (end->by_peer && (end->application || end->code == 0) && reason == ERROR_UNEXPECTED_CLOSE &&

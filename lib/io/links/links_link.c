@@ -15,8 +15,7 @@
  * A node with many connections also puts a gate on the streams of its clients (quic_stream_has_gate). The gate moves with the
  * received bytes, and stops while a large message waits for its turn (intake.h).
  *
- * Between releases that speak HELLO_NAMES_STREAMS, one byte goes ahead of the first message: the protocol of the link. So a program
- * with one question for each of two protocols needs one connection.
+ * The first byte of a link names its protocol, so one connection can carry all protocols.
  */
 #include "io/links/links.h"
 
@@ -83,11 +82,6 @@ static void adopt(struct net_link *link, struct quic_stream *stream)
 		links_push(link->links, &(struct links_event){.kind = EVENT_LINKED, .link = link});
 }
 
-static bool names_streams(const struct connection *connection)
-{
-	return connection->version >= HELLO_NAMES_STREAMS;
-}
-
 static bool open_stream(struct net_link *link)
 {
 	struct quic_stream *stream = quic_stream_open(link->connection->quic);
@@ -96,8 +90,7 @@ static bool open_stream(struct net_link *link)
 		return false;
 	list_remove(&link->node);
 	adopt(link, stream);
-	if (names_streams(link->connection))
-		quic_stream_send_raw(stream, bytes_of(&(uint8_t){(uint8_t)link->protocol}, 1));
+	quic_stream_send_raw(stream, bytes_of(&(uint8_t){(uint8_t)link->protocol}, 1));
 	for (size_t i = 0; i < link->early_count; i++)
 		quic_stream_send(stream, link->early[i]);
 	link->early_count = 0;
@@ -168,7 +161,7 @@ void links_link_accept(struct connection *connection, struct quic_stream *stream
 	struct net_link *link = links_link_new(links, connection->protocol, links->next_odd);
 	links->next_odd += 2;
 	link->connection = connection;
-	link->is_unnamed = names_streams(connection);
+	link->is_unnamed = true;
 	if (connection->is_guest && links->options.intake && quic_stream_has_gate(stream))
 		intake_turn_init(&link->turn, links->options.intake, move_gate, link);
 	else

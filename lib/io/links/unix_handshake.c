@@ -116,14 +116,14 @@ enum error unix_handshake_verify(const struct unix_identity *self, const struct 
 	if (error != OK)
 		return error;
 	hello_open_query(&self->keys, peer, decoded.sealed, &session->asked);
-	if (decoded.speaks.highest < HELLO_CREDENTIALS)
-		decoded.credentials.size = 0;
 	session->is_decided = true;
 	if (session->is_resumed)
 		session->decision = peer_access_review(&session->admission);
 	else
 		session->decision = peer_access_decide(&session->admission, &self->keys, peer, decoded.credentials);
-	return session->decision;
+	if (session->decision != OK)
+		return session->decision;
+	return hello_check_release(&self->lookup, &decoded, buffer_bytes(&session->entry));
 }
 
 enum error unix_handshake_decode(struct bytes frame, struct unix_request *out)

@@ -19,6 +19,7 @@
 
 #include "node/holders.h"
 #include "node/node_lookup.h"
+#include "node/node_obsolete.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
@@ -118,8 +119,7 @@ static void on_linked(void *self, enum protocol protocol, const struct link *lin
 	struct runtime *runtime = self;
 
 	runtime->events++;
-	/* An older producer cannot use a larger window, and retains too few records for the lag that it allows. */
-	if (protocol == PROTOCOL_STREAMS && (catalog_skills(node_catalog(runtime->node), &link->peer) & SKILL_V0_6) != 0)
+	if (protocol == PROTOCOL_STREAMS)
 		links_allow_growth(runtime->links, link->id);
 	if (!runtime_hold_link(runtime, protocol, link))
 		node_linked(runtime->node, runtime_now(runtime), protocol, link);
@@ -228,6 +228,13 @@ static struct blob *own_excerpt(void *self, struct bytes query)
 	const struct runtime *runtime = self;
 
 	return node_lookup_hello(runtime->node, query);
+}
+
+static bool refuses_entry(void *self, struct bytes entry)
+{
+	struct runtime *runtime = self;
+
+	return node_refuses_entry(runtime->node, runtime_now(runtime), entry);
 }
 
 static void connect_link(struct runtime *runtime, const struct effect *effect)
@@ -578,7 +585,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once, .locate = locate, .process_of = process_of,
 		.find_relays = relays_find, .access = runtime->options.access, .on_peer_check = runtime_on_peer_check,
 		.shares = runtime->options.shares, .is_idle = runtime->options.brief, .on_growth = on_growth,
-		.intake = &runtime->memory.intake, .lookup = {own_query, own_excerpt, runtime}};
+		.intake = &runtime->memory.intake, .lookup = {own_query, own_excerpt, refuses_entry, runtime}};
 	const char *bind = runtime->options.bind;
 
 	*what = bind ? bind : "[::]:0";
@@ -605,7 +612,7 @@ static void open_guest_links(struct runtime *runtime)
 		.id = runtime->options.identity->public_key, .network = runtime->options.network, .entry = &runtime->hello,
 		.credit_at_once = credit_at_once, .is_listed = runtime_is_member, .log = &runtime->log,
 		.access = runtime->options.access, .on_peer_check = runtime_on_peer_check, .intake = &runtime->memory.intake,
-		.lookup = {own_query, own_excerpt, runtime}};
+		.lookup = {own_query, own_excerpt, refuses_entry, runtime}};
 
 	if (!runtime->options.local || (runtime->options.guest && !runtime->options.brief))
 		return;

@@ -189,28 +189,30 @@ static void a_stranger_sees_no_byte_of_the_network_or_the_entry(void **state)
 	entry_drop(entry);
 }
 
-static void the_hello_of_the_first_release_is_known_as_such(void **state)
-{
-	struct buffer entry = {0};
-
-	(void)state;
-	assert_int_equal(hear(bytes_of(first_hello, sizeof first_hello), &entry), ERROR_OLDER_RELEASE);
-}
-
-static void the_hello_of_version_2_is_accepted(void **state)
+static void the_hello_of_version_2_is_refused(void **state)
 {
 	struct buffer said = {0};
-	struct id net = network(), name = id_derive(&net, bytes_of_text("entry"));
-	struct entry *entry = NULL;
 
 	(void)state;
-	assert_int_equal(hear(bytes_of(second_hello, sizeof second_hello), &said), OK);
-	assert_int_equal(entry_decode(buffer_bytes(&said), &crypto_ed25519, &entry), OK);
-	assert_true(id_equal(&entry->card.network, &name));
-	assert_int_equal(entry->card.address_count, 1);
-	assert_string_equal(card_name(&entry->card, &entry->card.tags.id[0]), "tag");
-	entry_drop(entry);
-	buffer_fini(&said);
+	assert_int_equal(hear(bytes_of(second_hello, sizeof second_hello), &said), ERROR_OLDER_RELEASE);
+}
+
+static bool refuses_all(void *self, struct bytes entry)
+{
+	(void)self;
+	(void)entry;
+	return true;
+}
+
+static void only_a_node_of_version_4_is_judged_by_its_entry(void **state)
+{
+	const struct hello_lookup strict = {.refuses = refuses_all};
+	const struct hello previous = {.speaks = {2, 4}}, current = {.speaks = speaks};
+
+	(void)state;
+	assert_int_equal(hello_check_release(&strict, &previous, bytes_of_text("entry")), ERROR_OLDER_RELEASE);
+	assert_int_equal(hello_check_release(&strict, &previous, bytes_of(NULL, 0)), OK);
+	assert_int_equal(hello_check_release(&strict, &current, bytes_of_text("entry")), OK);
 }
 
 static void the_hello_of_version_4_is_admitted(void **state)
@@ -248,7 +250,7 @@ static struct blob *later_hello(struct hello_range range, bool says_more)
 	struct hello hello;
 	struct blob *blob;
 
-	assert_int_equal(hello_decode(bytes_of(second_hello, sizeof second_hello), speaks, &hello), OK);
+	assert_int_equal(hello_decode(bytes_of(second_hello, sizeof second_hello), (struct hello_range){2, 2}, &hello), OK);
 	cbor_put_array(&out, says_more ? 6 : 4);
 	cbor_put_uint(&out, range.lowest);
 	cbor_put_uint(&out, range.highest);
@@ -272,7 +274,8 @@ static void a_later_release_is_understood_as_long_as_it_speaks_our_version(void 
 		enum error expected;
 		unsigned version;
 	} rows[] = {
-		{{2, 3}, OK, 3},
+		{{2, 3}, ERROR_OLDER_RELEASE, 0},
+		{{2, 4}, OK, 4},
 		{{HELLO_HIGHEST, HELLO_HIGHEST + 1}, OK, HELLO_HIGHEST},
 		{{HELLO_LOWEST, UINT16_MAX}, OK, HELLO_HIGHEST},
 		{{HELLO_HIGHEST + 1, HELLO_HIGHEST + 2}, ERROR_NEWER_RELEASE, 0},
@@ -312,7 +315,7 @@ static void a_query_looks_like_padding_and_selects_the_answer(void **state)
 	const struct bytes none = {.size = 0}, whole = bytes_of_text("whole entry");
 	uint8_t longest[HELLO_QUERY_MAX];
 	struct bytes query = bytes_of(memset(longest, 'q', sizeof longest), sizeof longest);
-	const struct hello_lookup lookup = {own_query, echo_query, &query};
+	const struct hello_lookup lookup = {.query = own_query, .excerpt = echo_query, .self = &query};
 	struct blob *plain = hello_seal(&keys, &self, none), *asking = hello_seal_lookup(&keys, &self, none, &lookup, NULL);
 	struct buffer entry = {0};
 	struct hello_query asked;
@@ -344,8 +347,8 @@ int main(void)
 		cmocka_unit_test(anything_else_is_malformed),
 		cmocka_unit_test(a_proof_is_bound_to_all_it_should_be),
 		cmocka_unit_test(a_stranger_sees_no_byte_of_the_network_or_the_entry),
-		cmocka_unit_test(the_hello_of_the_first_release_is_known_as_such),
-		cmocka_unit_test(the_hello_of_version_2_is_accepted),
+		cmocka_unit_test(the_hello_of_version_2_is_refused),
+		cmocka_unit_test(only_a_node_of_version_4_is_judged_by_its_entry),
 		cmocka_unit_test(the_hello_of_version_4_is_admitted),
 		cmocka_unit_test(a_later_release_is_understood_as_long_as_it_speaks_our_version),
 	};

@@ -182,18 +182,15 @@ static void peers_without_host_files_are_reported_too(void **state)
 	assert_true(!ends.near->certificate && !ends.far->certificate);
 }
 
-/* The version 3 host has a valid certificate, which its hello cannot carry. */
-static void add_uncertified(struct host *out[3])
+static void add_uncertified(struct host *out[2])
 {
 	out[0] = add(NULL);
-	out[1] = add_certified(2);
-	out[1]->side->links->tuning.speaks.highest = 3;
-	out[2] = add(host_of(&scene.other, NULL, 3));
+	out[1] = add(host_of(&scene.other, NULL, 3));
 }
 
 static void enforcing_mode_refuses_peers_without_a_certificate(void **state)
 {
-	struct host *strict = add_certified(1), *peer[3];
+	struct host *strict = add_certified(1), *peer[2];
 
 	(void)state;
 	scene.ca.policy.is_enforcing = scene.other.policy.is_enforcing = false;
@@ -201,19 +198,19 @@ static void enforcing_mode_refuses_peers_without_a_certificate(void **state)
 	(void)ca_publish(&scene.ca);
 	(void)ca_publish(&scene.other);
 	add_uncertified(peer);
-	for (size_t i = 0; i < 3; i++) {
+	for (size_t i = 0; i < 2; i++) {
 		assert_int_equal(dial_host(peer[i], strict)->reason, ERROR_NO_CERTIFICATE);
 		assert_int_equal(strict->last.outcome, ERROR_PEER_UNCERTIFIED);
 		assert_int_equal(dial_host(strict, peer[i])->reason, ERROR_PEER_UNCERTIFIED);
 	}
-	assert_int_equal(strict->checks, 6);
+	assert_int_equal(strict->checks, 4);
 	assert_int_equal(strict->side->met, 0);
 }
 
 static void permissive_mode_admits_them_until_it_ends(void **state)
 {
-	struct host *peer[3];
-	struct ends ends[3];
+	struct host *peer[2];
+	struct ends ends[2];
 
 	(void)state;
 	scene.ca.policy.is_enforcing = scene.other.policy.is_enforcing = false;
@@ -221,13 +218,13 @@ static void permissive_mode_admits_them_until_it_ends(void **state)
 	(void)ca_publish(&scene.other);
 	struct host *a = add_certified(1);
 	add_uncertified(peer);
-	for (size_t i = 0; i < 3; i++) {
+	for (size_t i = 0; i < 2; i++) {
 		ends[i] = link_hosts(a, peer[i]);
 		assert_null(ends[i].near->certificate);
 	}
 	scene.ca.policy.is_enforcing = true;
 	adopt(a, ca_publish(&scene.ca));
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < 2; i++)
 		expect_closed(ends[i], ERROR_PEER_UNCERTIFIED, ERROR_NO_CERTIFICATE);
 }
 

@@ -3,7 +3,7 @@
  */
 #include "pair.h"
 
-static const struct hello_range today = {2, 2}, next = {2, 3}, later = {3, 3}, certified = {2, 4};
+static const struct hello_range obsolete = {2, 3}, previous = {2, 4}, today = {HELLO_LOWEST, HELLO_HIGHEST}, next = {5, 6};
 
 static struct side *add(struct pair *pair, const char *seed, struct hello_range speaks)
 {
@@ -35,8 +35,7 @@ static void both_speak_the_highest_common_version(void **state)
 	static const struct {
 		struct hello_range a, b;
 		unsigned version;
-	} rows[] = {{today, today, 2}, {today, next, 2}, {next, today, 2}, {next, next, 3}, {next, later, 3}, {later, next, 3},
-		{certified, today, 2}, {today, certified, 2}, {certified, next, 3}, {next, certified, 3}, {certified, certified, 4}};
+	} rows[] = {{today, today, 5}, {today, previous, 4}, {previous, today, 4}, {today, next, 5}, {next, today, 5}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -57,10 +56,32 @@ static void without_a_common_version_each_hears_which_is_older(void **state)
 
 	(void)state;
 	pair_init(&pair);
-	struct side *a = add(&pair, "a", today), *b = add(&pair, "b", later);
+	struct side *a = add(&pair, "a", obsolete), *b = add(&pair, "b", today);
 	assert_int_equal(outcome(&pair, a, b), ERROR_NEWER_RELEASE);
 	assert_int_equal(outcome(&pair, b, a), ERROR_OLDER_RELEASE);
 	assert_int_equal(a->met + b->met, 0);
+	pair_fini(&pair);
+}
+
+static bool refuses_all(void *self, struct bytes entry)
+{
+	(void)self;
+	(void)entry;
+	return true;
+}
+
+static void a_node_whose_entry_is_refused_is_older_in_both_directions(void **state)
+{
+	struct pair pair;
+
+	(void)state;
+	pair_init(&pair);
+	struct side *old = add(&pair, "a", previous), *ours = add(&pair, "b", today);
+	links_set_hello(old->links, bytes_of_text("entry"));
+	ours->links->options.lookup.refuses = refuses_all;
+	assert_int_equal(outcome(&pair, old, ours), ERROR_NEWER_RELEASE);
+	assert_int_equal(outcome(&pair, ours, old), ERROR_OLDER_RELEASE);
+	assert_int_equal(ours->met, 0);
 	pair_fini(&pair);
 }
 
@@ -74,17 +95,16 @@ static size_t received(const struct side *side, enum protocol protocol)
 	return count;
 }
 
-/* With who cannot tell the streams of two protocols apart, there are two connections. */
 static void who_shares_needs_one_connection(void **state)
 {
-	static const struct hello_range other[] = {next, today, later};
+	static const struct hello_range other[] = {previous, today, next};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof other / sizeof *other; i++) {
 		struct pair pair;
 
 		pair_init(&pair);
-		struct side *a = add(&pair, "a", next), *b = add(&pair, "b", other[i]);
+		struct side *a = add(&pair, "a", today), *b = add(&pair, "b", other[i]);
 		struct dial dial = dial_to(b);
 		a->links->options.shares = true;
 		for (enum protocol protocol = PROTOCOL_CATALOG_SYNC; protocol <= PROTOCOL_GROUPS; protocol++) {
@@ -96,7 +116,7 @@ static void who_shares_needs_one_connection(void **state)
 			UNTIL(&pair, note_of(a, id)->unlinked);
 			assert_int_equal(note_of(a, id)->reason, OK);
 		}
-		assert_int_equal(links_handshakes(b->links), other[i].highest >= HELLO_NAMES_STREAMS ? 1 : 3);
+		assert_int_equal(links_handshakes(b->links), 1);
 		pair_fini(&pair);
 	}
 }
@@ -104,19 +124,17 @@ static void who_shares_needs_one_connection(void **state)
 static void the_connection_of_neighbours_carries_catalogs_and_what_a_peer_asks_for(void **state)
 {
 	const struct {
-		struct hello_range speaks;
 		enum protocol protocol;
 		bool shares;
 		uint64_t handshakes;
-	} row[] = {{next, PROTOCOL_CATALOG_SYNC, false, 1}, {today, PROTOCOL_CATALOG_SYNC, false, 2},
-		{next, PROTOCOL_STREAMS, false, 2}, {next, PROTOCOL_STREAMS, true, 1}, {today, PROTOCOL_STREAMS, true, 2}};
+	} row[] = {{PROTOCOL_CATALOG_SYNC, false, 1}, {PROTOCOL_STREAMS, false, 2}, {PROTOCOL_STREAMS, true, 1}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof row / sizeof *row; i++) {
 		struct pair pair;
 
 		pair_init(&pair);
-		struct side *a = add(&pair, "a", row[i].speaks), *b = add(&pair, "b", next);
+		struct side *a = add(&pair, "a", today), *b = add(&pair, "b", today);
 		struct dial forth = dial_to(b), back = dial_to(a);
 		links_send(a->links, connect_to(a, PROTOCOL_ANNOUNCE, &forth), blob_copy(bytes_of_text("here")));
 		UNTIL(&pair, received(b, PROTOCOL_ANNOUNCE) == 1);
@@ -135,7 +153,7 @@ static void a_stream_of_no_protocol_ends_the_connection(void **state)
 
 	(void)state;
 	pair_init(&pair);
-	struct side *a = add(&pair, "a", next), *b = add(&pair, "b", next);
+	struct side *a = add(&pair, "a", today), *b = add(&pair, "b", today);
 	assert_int_equal(outcome(&pair, a, b), OK);
 	const struct connection *connection = LIST_OF(a->links->connections.next, struct connection, node);
 	quic_stream_send_raw(quic_stream_open(connection->quic), bytes_of(&(uint8_t){PROTOCOL_COUNT}, 1));
@@ -153,6 +171,7 @@ int main(void)
 		cmocka_unit_test(the_connection_of_neighbours_carries_catalogs_and_what_a_peer_asks_for),
 		cmocka_unit_test(a_stream_of_no_protocol_ends_the_connection),
 		cmocka_unit_test(without_a_common_version_each_hears_which_is_older),
+		cmocka_unit_test(a_node_whose_entry_is_refused_is_older_in_both_directions),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,7 +27,7 @@
 #define TIMEOUT_MS ((msec)TIMEOUT_S * 1000)
 #define DIALS_MAX 100
 
-enum hello_kind { HONEST, VERSION_3, COPIED_SIGNATURE };
+enum hello_kind { HONEST, COPIED_SIGNATURE };
 
 /* The side under test. */
 static struct {
@@ -186,7 +186,7 @@ static void put_hello(struct buffer *out, struct bytes head, const struct hello_
 	access_present(peer.access, &binding, &credentials);
 	struct blob *entry = hello_seal(&keys, speaker, bytes_of(NULL, 0));
 	struct blob *sealed = hello_seal_credentials(&keys, speaker, buffer_bytes(&credentials));
-	struct blob *hello = hello_encode(&(struct hello){.speaks = {HELLO_LOWEST, kind == VERSION_3 ? 3 : HELLO_HIGHEST},
+	struct blob *hello = hello_encode(&(struct hello){.speaks = {HELLO_LOWEST, HELLO_HIGHEST},
 		.proof = hello_proof(&keys, speaker),
 		.sealed = blob_bytes(entry),
 		.credentials = blob_bytes(sealed)});
@@ -274,7 +274,6 @@ static const struct {
 	enum hello_kind kind;
 	enum error outcome;
 } hellos[] = {
-	{&ca, VERSION_3, ERROR_PEER_UNCERTIFIED},
 	{&other_ca, HONEST, ERROR_PEER_UNCERTIFIED},
 	{&ca, COPIED_SIGNATURE, ERROR_BAD_CERTIFICATE},
 	{&ca, HONEST, OK},

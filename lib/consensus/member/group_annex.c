@@ -35,6 +35,7 @@ void group_annex_set_status(struct group *group, msec now, const struct annex_st
 		group->ending.retry_at = now;
 	}
 	annex->status = *status;
+	group_flow_count_writes(group);
 }
 
 static struct blob *wrap(const struct group *group, struct bytes message)

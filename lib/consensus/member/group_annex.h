@@ -34,6 +34,7 @@ struct annex_ops {
 
 struct annex_status {
 	uint64_t synced;
+	uint64_t unsynced_size; /* bytes that wait in memory for the disk; entries wait for them if memory is short */
 	bool refuses_entries; /* from a leader, and as a leader */
 	bool refuses_forwarded; /* as a leader, it appends only its own proposals */
 	bool holds_proposals; /* its own wait; briefly, because they have no deadline meanwhile */

@@ -4,11 +4,20 @@
  * All groups of a process share the queues of its account (memory_account.h). Data counts from its request until the receiver
  * has stored or applied it, so one claim bounds the buffers of both ends. A queue holds at most group_memory_transfer_max, and
  * a single group at most half of that, so that one group with a hung disk does not stop the others.
+ *
+ * Followers commit without their leader's disk, and no member waits for an annex, so neither slows the writers by itself. While
+ * the buffer pool is full, the data that waits for the local disk therefore has the same two bounds.
  */
 #include "consensus/member/group_internal.h"
 
 #include "consensus/raft/raft_tuning.h"
 #include "core/base/minmax.h"
+
+#define UNSTORED_KEPT 64 /* slots of an empty queue that are not worth a release */
+
+struct unstored_entry {
+	uint64_t index, size;
+};
 
 static bool request(struct group *group, struct flow_claim *flow, uint64_t bytes)
 {
@@ -70,6 +79,52 @@ bool group_flow_may_propose(struct group *group, uint64_t bytes)
 	return request(group, &flow->proposals, bytes);
 }
 
+/* ---- writes to the local disk ---- */
+
+static uint64_t unwritten_bytes(const struct group *group)
+{
+	return group->flow.unstored_size + group->annex.status.unsynced_size;
+}
+
+void group_flow_count_writes(struct group *group)
+{
+	struct group_flow *flow = &group->flow;
+	const struct unstored_entry *oldest;
+	struct unstored_entry entry;
+
+	while ((oldest = queue_first(&flow->unstored, sizeof entry)) != NULL &&
+		(raft_role(group->raft) != RAFT_IS_LEADER || oldest->index <= raft_durable(group->raft)) &&
+		queue_take(&flow->unstored, &entry, sizeof entry))
+		flow->unstored_size -= entry.size;
+	if (queue_is_empty(&flow->unstored) && flow->unstored.capacity > UNSTORED_KEPT)
+		queue_fini(&flow->unstored);
+	memory_claim_set(&flow->writes, u64_min(unwritten_bytes(group), group_memory_transfer_max(group) / 2));
+}
+
+void group_flow_appended(struct group *group, uint64_t bytes)
+{
+	const struct unstored_entry entry = {raft_last(group->raft), bytes + RAFT_ENTRY_COST};
+
+	if (!group->options.durable)
+		return;
+	*(struct unstored_entry *)queue_put(&group->flow.unstored, sizeof entry) = entry;
+	group->flow.unstored_size += entry.size;
+	group_flow_count_writes(group);
+}
+
+/* Beyond the small ones, entries of all sizes pass on the same terms, so that the retries of a large one are not in vain. */
+bool group_flow_may_write(const struct group *group, uint64_t bytes)
+{
+	uint64_t unwritten = unwritten_bytes(group), queue_max = group_memory_transfer_max(group);
+
+	if (!group->options.durable || u64_max(unwritten, bytes) <= MEMORY_SMALL ||
+		memory_account_room(group->flow.account) > 0)
+		return true;
+	if (bytes <= GROUP_UNPACED_MAX && !group_annex_exists(group))
+		return true; /* it may renew a lease, which a stream does not have */
+	return unwritten < queue_max / 2 && memory_claim_queue_bytes(&group->flow.writes) < queue_max;
+}
+
 /* ---- chunks of a snapshot ---- */
 
 static uint64_t fetched_bytes(const struct group *group)
@@ -91,6 +146,7 @@ void group_memory_attach(struct group *group, struct memory_account *account)
 	group->flow.account = account;
 	group_overflow_review(group); /* what it has loaded from the disk is no overflow */
 	memory_claim_init(&group->flow.chunks.claim, account, CLAIM_CHUNKS, NULL);
+	memory_claim_init(&group->flow.writes, account, CLAIM_WRITES, NULL);
 }
 
 struct memory_account *group_memory_account(const struct group *group)
@@ -109,6 +165,7 @@ void group_flow_end_turn(struct group *group)
 		settle(group, &flow->proposals, id_equal(&flow->leader, &group->leader) ? proposed_bytes(group) : 0);
 	if (is_used(&flow->chunks))
 		settle(group, &flow->chunks, fetched_bytes(group));
+	group_flow_count_writes(group);
 	flow->turns++;
 }
 
@@ -134,4 +191,6 @@ void group_flow_fini(struct group *group)
 		memory_claim_fini(&peer->appends.claim);
 	memory_claim_fini(&group->flow.proposals.claim);
 	memory_claim_fini(&group->flow.chunks.claim);
+	memory_claim_fini(&group->flow.writes);
+	queue_fini(&group->flow.unstored);
 }

@@ -64,9 +64,12 @@ static void note(struct group *group, const struct session_command *command)
 static enum intake append(struct group *group, const struct sending *sending)
 {
 	struct proposal proposal = {sending->kind, sending->commands, sending->payload};
-	uint64_t index;
+	uint64_t size = blob_size(sending->payload), index;
 
-	return raft_propose(group->raft, group->now, &proposal, &index) == OK ? INTAKE_TAKEN : INTAKE_LATER;
+	if (raft_propose(group->raft, group->now, &proposal, &index) != OK)
+		return INTAKE_LATER;
+	group_flow_appended(group, size);
+	return INTAKE_TAKEN;
 }
 
 static bool is_open(const struct group *group)
@@ -86,6 +89,10 @@ static enum intake take_commands(struct group *group, const struct sending *send
 		|| sessions_used(&group->replica.sessions, command->session) == 0) {
 		blob_drop(sending->payload);
 		return command->sequence <= last ? INTAKE_TAKEN : INTAKE_LATER;
+	}
+	if (!group_flow_may_write(group, blob_size(sending->payload))) {
+		blob_drop(sending->payload);
+		return INTAKE_LATER;
 	}
 	group_require_entry(group, sending->kind, blob_bytes(sending->payload));
 	intake = append(group, sending);

@@ -139,6 +139,9 @@ struct group_flow {
 	uint64_t turns;
 	struct id leader;                /* whose queue has `proposals` */
 	struct flow_claim proposals, chunks;
+	struct memory_claim writes;
+	struct queue unstored;           /* struct unstored_entry: appended as the leader, and not yet durable here */
+	uint64_t unstored_size;          /* their bytes */
 };
 
 /* See group_release.c. */
@@ -575,7 +578,7 @@ void group_memory_applied(struct group *group, struct bytes commands);   /* a CB
 /* The larger of the log since the image was frozen, and the replaced entries that it retains; in bytes. */
 uint64_t group_memory_held_by(const struct group *group, const struct frozen_image *image);
 bool group_memory_delays(const struct group *group, size_t size);   /* a proposal of this size would outrun our snapshot */
-bool group_memory_refuses_append(const struct group *group, size_t size);   /* a reader has no room for that many bytes */
+bool group_memory_refuses_append(const struct group *group, size_t size);   /* a follower has no room for that many bytes */
 void group_memory_turn(struct group *group);
 void group_memory_review(struct group *group);           /* the members or their conditions may have changed */
 void group_memory_forget(struct group *group, const struct id *peer);   /* it may have restarted with another limit */
@@ -587,6 +590,10 @@ MUST_CHECK enum error group_memory_receive(struct group *group, const struct gro
 bool group_flow_may_append(void *group, const struct id *to, uint64_t in_flight, uint64_t bytes);   /* a raft_pacer */
 bool group_flow_may_propose(struct group *group, uint64_t bytes);
 bool group_flow_may_fetch(struct group *group);          /* one more chunk */
+/* Whether the disk keeps up, or memory allows it to lag by that many more bytes. No turn follows false; the sender retries. */
+bool group_flow_may_write(const struct group *group, uint64_t bytes);
+void group_flow_appended(struct group *group, uint64_t bytes);   /* the last entry of the log, as the leader */
+void group_flow_count_writes(struct group *group);
 void group_flow_end_turn(struct group *group);
 void group_flow_fini(struct group *group);
 

@@ -156,9 +156,14 @@ bool group_memory_delays(const struct group *group, size_t size)
 	return false;
 }
 
-/* Writers do not wait for a reader. It therefore falls behind if its snapshot or its log is too slow for its memory. */
+/*
+ * The leader waits for the log of a voter, but not for its annex. Writers do not wait for a reader at all. It therefore falls
+ * behind if its snapshot or its log is too slow for its memory.
+ */
 bool group_memory_refuses_append(const struct group *group, size_t size)
 {
+	if (group_annex_exists(group) && !group_flow_may_write(group, size))
+		return true;
 	if (group->options.preference != PREFER_OBSERVER)
 		return false;
 	for (const struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++)

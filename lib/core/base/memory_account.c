@@ -41,6 +41,7 @@ static const enum memory_part part_of[CLAIM_PURPOSES] = {
 	[CLAIM_WINDOWS] = MEMORY_TRANSFERS,
 	[CLAIM_APPENDS] = MEMORY_TRANSFERS,
 	[CLAIM_PROPOSALS] = MEMORY_TRANSFERS,
+	[CLAIM_WRITES] = MEMORY_TRANSFERS,
 	[CLAIM_CHUNKS] = MEMORY_TRANSFERS,
 	[CLAIM_FETCHES] = MEMORY_TRANSFERS,
 	[CLAIM_READS] = MEMORY_TRANSFERS,
@@ -237,6 +238,11 @@ bool memory_claim_request(struct memory_claim *claim, uint64_t bytes, uint64_t q
 	claim->wanted = bytes;
 	claim->queue_max = queue_max;
 	return false;
+}
+
+uint64_t memory_claim_queue_bytes(const struct memory_claim *claim)
+{
+	return claim->queue != NULL ? claim->queue->bytes : 0;
 }
 
 bool memory_claim_is_due(const struct memory_claim *claim)

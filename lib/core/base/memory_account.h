@@ -43,6 +43,7 @@ enum memory_purpose {
 	CLAIM_WINDOWS, /* the growth of QUIC windows */
 	CLAIM_APPENDS, /* entries for a follower, until it has stored them */
 	CLAIM_PROPOSALS, /* commands for a leader, until they are applied */
+	CLAIM_WRITES, /* the copies of accepted entries, until this disk has stored them */
 	CLAIM_CHUNKS, /* parts of a snapshot from other members, until they are stored */
 	CLAIM_FETCHES, /* the same for pages of a stream */
 	CLAIM_READS, /* pages from the disk */
@@ -102,6 +103,7 @@ void memory_claim_set(struct memory_claim *claim, uint64_t bytes);
  * claim waits. Once it is due, its user must repeat or cancel the request, because later claims wait for that.
  */
 bool memory_claim_request(struct memory_claim *claim, uint64_t bytes, uint64_t queue_max);
+uint64_t memory_claim_queue_bytes(const struct memory_claim *claim); /* of all claims in its queue; 0: it has no account */
 bool memory_claim_is_due(const struct memory_claim *claim); /* it waits, and its request would succeed now */
 void memory_claim_cancel(struct memory_claim *claim); /* ends the wait, if there is one */
 

@@ -378,7 +378,9 @@ static void report_to_group(struct stream_replica *replica)
 		.holds_proposals = replica->is_paced,
 		.is_restored = stream_replica_summary(replica)->runs > 1,
 		.is_archivable = replica->phase == REPLICA_IS_READING_BACK && replica->scan_finished >= replica->last_pass,
-		.refuses_forwarded = !stream_replica_has_current_run(replica)};
+		.refuses_forwarded = !stream_replica_has_current_run(replica),
+		/* A full stream admits no batches, and a deletion must not wait for the backlog. */
+		.unsynced_size = replica->gate.intake == STREAM_IS_FULL ? 0 : replica->backlog_bytes};
 
 	if (disk.is_full)
 		status.condition = CONDITION_DISK_FULL;

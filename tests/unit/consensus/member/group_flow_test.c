@@ -176,6 +176,29 @@ static void the_smallest_member_bounds_what_a_slow_disk_must_hold(void **unused)
 	stop(&scene);
 }
 
+static void bulk_writes_wait_for_the_disk_of_a_leader_with_a_full_pool(void **unused)
+{
+	struct scene scene;
+	struct cluster *c = &scene.cluster;
+
+	(void)unused;
+	start(&scene, UINT64_MAX);
+	memory_account_set_limit(scene.account[scene.leader], 1);
+	(void)group_memory_set_share(c->node[scene.leader].group, &(struct memory_share){20 * MB, 20 * MB, 16 * MB});
+	c->node[scene.leader].disk_delay = 200;
+	for (size_t i = 0; i < 30; i++) {
+		const struct raft *raft = group_raft(c->node[scene.leader].group);
+
+		put_many(&scene, 1, 1);
+		assert_in_range(raft_last(raft) - raft_durable(raft), 0, 2 * (MB / VALUE_SIZE + 1));
+		uint64_t renewal = put(&scene, scene.leader, 1, 100);
+
+		CLUSTER_UNTIL(c, cluster_is_ok(c, scene.leader, renewal), 10);
+	}
+	assert_int_equal(cluster_leader(c), scene.leader);
+	stop(&scene);
+}
+
 static void a_snapshot_waits_for_its_turn_and_arrives_through_a_full_pool(void **unused)
 {
 	struct scene scene;
@@ -230,6 +253,7 @@ int main(void)
 		cmocka_unit_test(a_former_leader_leaves_the_queue),
 		cmocka_unit_test(bulk_proposals_wait_at_a_follower),
 		cmocka_unit_test(the_smallest_member_bounds_what_a_slow_disk_must_hold),
+		cmocka_unit_test(bulk_writes_wait_for_the_disk_of_a_leader_with_a_full_pool),
 		cmocka_unit_test(a_snapshot_waits_for_its_turn_and_arrives_through_a_full_pool),
 		cmocka_unit_test(an_idle_group_releases_its_log_within_a_minute),
 	};

@@ -277,7 +277,8 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 	int status;
 
 	if (stores->is_isolated) {
-		report("not-saved", NULL, "the backup may lack the stores of other hosts; reconnect this host, or name the stores");
+		report("not-saved", NULL,
+			"the backup may lack the stores of other hosts; reconnect this host, or name the stores");
 		found++;
 	}
 	if (stores->has_registry && !absent_read_registry(&settings->common, &placed))

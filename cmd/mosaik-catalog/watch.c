@@ -256,7 +256,7 @@ int watch_run(const struct catalog_settings *settings, int count, char **operand
 	char **argv = options_command_words(&settings->common, count, operand, 1);
 	struct watch watch = {.settings = settings, .silent_since = MSEC_NEVER,
 		.guest = {.common = settings->common, .retries = true, .traffic = TRAFFIC_REPEATED, .is_silent = true}};
-	int status, failure = 0;
+	int status;
 
 	hook_check(argv, settings->retries, settings->settle);
 	listing_check(&settings->common, columns);
@@ -266,13 +266,11 @@ int watch_run(const struct catalog_settings *settings, int count, char **operand
 	else
 		open_output(&watch);
 	status = watch_on(&watch);
-	if (argv) {
+	if (argv)
 		hook_stop(watch.hook, status > 128 ? status - 128 : SIGTERM);
-		failure = hook_failure(watch.hook);
-	}
 	hook_free(watch.hook);
 	output_close(watch.output);
 	status = catalog_client_close(&watch.guest, status);
 	changes_fini(&watch.changes);
-	return (status == EXIT_YES || status == EXIT_DEADLINE) && failure != 0 ? failure : status;
+	return status;
 }

@@ -165,7 +165,7 @@ static bool run(struct collection_events *events, int *status)
 		struct change_told told;
 
 		if (list_is_empty(&events->queue) || all_told(events) || !hook_has_room(hook)) {
-			*status = hook_failure(hook);
+			*status = EXIT_YES;
 			return !all_told(events) || !hook_is_idle(hook);
 		}
 		told = first_of(events, &change);

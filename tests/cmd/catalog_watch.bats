@@ -189,12 +189,12 @@ said() { grep -q "$1" events; }
 	rm tries
 	run -7 mosaik-catalog watch --initial --retry 1 -- sh -c 'echo >>tries; exit 7'
 	[ "$(wc -l <tries)" = 2 ]
-	# Without --retry the others are told all the same.
+	# Without --retry, the first failure stops the watch.
 	ready mosaik-consume -t late s >/dev/null
 	mosaik-catalog wait --peers 2
-	# shellcheck disable=SC2016
-	run -7 mosaik-catalog watch --initial -c 2 -- sh -c 'echo "$MOSAIK_PEER_TAGS" >>all; [ "$MOSAIK_PEER_TAGS" = late ] || exit 7'
-	[ "$(sort all)" = $'bootstrap\nlate' ]
+	run -7 mosaik-catalog watch --initial -- sh -c 'echo >>all; exit 7'
+	[[ $output == *'error[command]'* ]]
+	[ "$(wc -l <all)" = 1 ]
 	run -64 mosaik-catalog watch --retry 1
 	run -64 mosaik-catalog watch --settle 1s
 }

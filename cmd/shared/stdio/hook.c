@@ -40,7 +40,6 @@ struct hook {
 	struct reader_watch *reader;
 	bool has_lost_reader;
 	bool is_stopped;
-	int failure;
 };
 
 static void clear_run(struct hook_run *hook_run)
@@ -134,22 +133,22 @@ static void set_variables(const struct hook *hook)
 	setenv("MOSAIK_EVENTS", events, 1);
 }
 
-/* Schedules a retry if any is left. Returns false if --retry is exhausted. */
+/* Schedules a retry. Returns false if none is left. */
 static bool on_failure(struct hook *hook, msec now, int status)
 {
 	const char *name = hook->options.argv[0];
-	uint64_t retries = hook->options.retries;
+	uint64_t retries = hook->options.retries == HOOK_RETRY_NEVER ? 0 : hook->options.retries;
 
-	if (retries != HOOK_RETRY_NEVER && hook->tries < retries) {
+	if (hook->tries < retries) {
 		hook->retry_at = now + backoff_after(&retry_backoff, ++hook->tries);
 		warn("'%s' exited with status %d; retrying (%llu of %llu)", name, status, (unsigned long long)hook->tries,
 			(unsigned long long)retries);
 		return true;
 	}
-	warn("'%s' exited with status %d", name, status);
-	hook->failure = status;
+	report("command", NULL, "'%s' exited with status %d, so the watch stops; %sto ignore failures, run sh -c 'CMD || true'",
+		name, status, retries == 0 ? "--retry N repeats the command; " : "");
 	clear_run(&hook->current);
-	return retries == HOOK_RETRY_NEVER;
+	return false;
 }
 
 /* Returns false, and sets *status, if the program must exit. */
@@ -231,9 +230,4 @@ void hook_stop(struct hook *hook, int signal_number)
 	while (hook->child && reap(hook, 0, &status))
 		if (hook->child)
 			runtime_wait(hook->options.runtime);
-}
-
-int hook_failure(const struct hook *hook)
-{
-	return hook->failure;
 }

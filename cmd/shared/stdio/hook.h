@@ -5,6 +5,7 @@
  *                                                              ^   | failed
  *                                                              +---+ backoff, up to --retry times
  *
+ * No event is skipped: when the last attempt fails, the program exits.
  * When the reader of stdout exits, a running CMD finishes, and no other starts.
  */
 #ifndef CMD_HOOK_H
@@ -22,7 +23,7 @@ struct hook_options {
 	struct runtime *runtime;
 	char *const *argv;
 	const char *const *variables;   /* NULL-terminated names of the environment variables that describe an event */
-	uint64_t retries;               /* HOOK_RETRY_NEVER: a failure of CMD only causes a warning */
+	uint64_t retries;               /* HOOK_RETRY_NEVER: --retry was not given, which counts as 0 */
 	msec settle;                    /* debounce interval; 0: one run for each event */
 };
 
@@ -45,8 +46,5 @@ msec hook_due(const struct hook *hook);          /* MSEC_NEVER: not before the n
 bool hook_is_idle(const struct hook *hook);      /* CMD has run for everything that was added */
 /* Starts no more commands. Forwards the signal to a running CMD, and waits for it to exit. */
 void hook_stop(struct hook *hook, int signal_number);
-
-/* Returns the status of the last CMD that failed without a retry, or 0. Use it as the exit status after a normal end. */
-int hook_failure(const struct hook *hook);
 
 #endif

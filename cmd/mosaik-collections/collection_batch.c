@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "core/base/table.h"
+#include "cmd/shared/values/collection_input.h"
 #include "cmd/shared/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "stores/collections/sequence.h"
@@ -21,7 +22,6 @@ struct bulk_change {
 	uint64_t changed;         /* entries */
 	uint64_t version;         /* of the last write; 0: none */
 	struct id_table wanted;   /* retry: the hashes of the keys that were not found yet */
-	uint64_t listed;          /* retry: the wanted jobs that were listed as failed */
 	struct buffer keys;       /* a sequence of the keys to change on the current page */
 };
 
@@ -82,8 +82,6 @@ int collection_delete_prefix_run(const struct collection_invocation *invocation)
 		usage_error("%s takes either keys or --prefix", invocation->verb);
 	if (pages.prefix.size == 0)
 		usage_error("--prefix is empty; use 'clear' to delete all keys");
-	if (batch.settings->prefixes.count > 1)
-		usage_error("%s takes only one --prefix; run it once for each prefix", invocation->verb);
 	batch.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
 	if (batch.shape.type[PART_KEY] != TYPE_BYTES && batch.shape.type[PART_KEY] != TYPE_STR) {
@@ -112,26 +110,59 @@ static void plan_retry(void *self, uint64_t index, const struct bytes part[PARTS
 		return;
 	id_table_remove(&batch->wanted, &hash);
 	sequence_put(&batch->keys, part[PART_KEY]);
-	batch->listed++;
 }
 
-static int read_keys(struct bulk_change *batch, const struct collection_invocation *invocation)
+static void want_key(struct bulk_change *batch, struct bytes key)
+{
+	struct id hash = id_hash(key);
+
+	id_table_put(&batch->wanted, &hash, batch);
+}
+
+static int read_operands(struct bulk_change *batch, const struct collection_invocation *invocation)
 {
 	enum type type = batch->shape.type[PART_KEY];
 	struct buffer key = {0};
 	int status = EXIT_YES;
 
 	for (int i = 0; i < invocation->count && status == EXIT_YES; i++) {
-		struct id hash;
-
 		buffer_clear(&key);
 		if (values_parse_part(PART_KEY, type, bytes_of_text(invocation->operand[i]), &key) != OK)
 			status = collection_refuse(invocation->operand[i], type);
-		hash = id_hash(buffer_bytes(&key));
-		id_table_put(&batch->wanted, &hash, batch);
+		want_key(batch, buffer_bytes(&key));
 	}
 	buffer_fini(&key);
 	return status;
+}
+
+/* Reads all keys before it changes a job, so invalid input changes nothing. Only -W limits the wait for them. */
+static int read_input(struct bulk_change *batch)
+{
+	const struct common *common = &batch->settings->common;
+	struct collection_input *input = collection_input_open(
+		&(struct collection_input_options){.loop = runtime_loop(remote_runtime(batch->remote)),
+			.shape = &batch->shape,
+			.format = input_format_parse(NULL, NULL, false),
+			.has_keys = true,
+			.has_nul = common->null});
+	struct buffer part[PARTS] = {{0}};
+	enum feed_status status;
+
+	if (!common->has_timeout)
+		remote_deadline(batch->remote, MSEC_NEVER);
+	do {
+		while ((status = collection_input_next(input, part)) == FEED_RECORD)
+			want_key(batch, buffer_bytes(&part[PART_KEY]));
+	} while (status == FEED_WAIT && collection_await_input(batch->remote));
+	collection_input_close(input);
+	for (unsigned i = 0; i < PARTS; i++)
+		buffer_fini(&part[i]);
+	if (status == FEED_WAIT)
+		return remote_outcome(batch->remote, ERROR_CANCELLED);
+	if (!common->has_timeout)
+		remote_deadline(batch->remote,
+			msec_after(remote_now(batch->remote), msec_after(common->wait, common->timeout)));
+	return status == FEED_END ? EXIT_YES : status == FEED_BAD ? EXIT_DATA : EXIT_IO;
 }
 
 static int retry_failed(struct bulk_change *batch)
@@ -142,6 +173,7 @@ static int retry_failed(struct bulk_change *batch)
 		.is_live = true,
 		.entry = plan_retry,
 		.self = batch};
+	uint64_t keys = batch->wanted.count;
 	int status = EXIT_YES;
 
 	while (status == EXIT_YES && (batch->settings->all || batch->wanted.count > 0)) {
@@ -150,21 +182,28 @@ static int retry_failed(struct bulk_change *batch)
 			status = change_keys(batch, pqueue_retry);
 	}
 	pages_fini(&pages);
-	if (status == EXIT_YES && batch->changed < batch->listed)
-		status = EXIT_NO;
-	return status == EXIT_NO && batch->settings->all ? EXIT_YES : status;
+	if (status != EXIT_YES && status != EXIT_NO)
+		return status;
+	if (batch->changed >= keys)
+		return EXIT_YES;
+	report("not-found", NULL, "requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not in 'ls --failed -o key'",
+		batch->changed, keys);
+	return EXIT_NO;
 }
 
 int collection_retry_run(const struct collection_invocation *invocation)
 {
 	struct bulk_change batch = {.settings = invocation->settings};
+	bool has_input = collection_has_key_input(invocation);
 	int status;
 
 	if (batch.settings->all == (invocation->count > 0))
-		usage_error("retry takes STORE, and either KEY... or --all");
+		usage_error("retry takes STORE, and one of KEY..., - and --all");
 	batch.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
-	status = remote_check_capability(batch.remote, SKILL_RESTORE) ? read_keys(&batch, invocation) : EXIT_PROTOCOL;
+	if (!remote_check_capability(batch.remote, SKILL_RESTORE))
+		return remote_free(batch.remote, EXIT_PROTOCOL);
+	status = has_input ? read_input(&batch) : read_operands(&batch, invocation);
 	if (status == EXIT_YES)
 		status = retry_failed(&batch);
 	id_table_fini(&batch.wanted);

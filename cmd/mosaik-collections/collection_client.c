@@ -22,6 +22,17 @@ bool collection_takes_keys(const struct collection_invocation *invocation)
 	return verb && verb->writes && verb->repeats && strcmp(verb->spec, "k") == 0;
 }
 
+bool collection_has_key_input(const struct collection_invocation *invocation)
+{
+	bool has_dash = false;
+
+	for (int i = 0; i < invocation->count; i++)
+		has_dash |= strcmp(invocation->operand[i], "-") == 0;
+	if (has_dash && invocation->count > 1)
+		usage_error("'-' reads all keys from stdin, one per line, and cannot be combined with other keys");
+	return has_dash;
+}
+
 void collection_require(const struct collection_invocation *invocation, bool writes)
 {
 	refusal_require(&invocation->settings->common, writes ? ACCESS_WRITE : ACCESS_READ,
@@ -43,6 +54,15 @@ bool collection_read_stdin(size_t size_max, struct buffer *input)
 	if (size < 0)
 		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(errno));
 	return true;
+}
+
+bool collection_await_input(struct remote *remote)
+{
+	struct client_fact fact;
+
+	while (remote_take(remote, &fact))
+		continue;
+	return remote_wait(remote, true, MSEC_NEVER);
 }
 
 struct remote *collection_find(const struct collection_invocation *invocation, struct remote_wanted wanted,
@@ -174,11 +194,15 @@ int collection_print_page(struct remote *remote, struct buffer *output)
 	return status;
 }
 
-void collection_warn_torn(const struct collection_shape *shape, uint64_t first, uint64_t last)
+int collection_check_torn(const struct collection_shape *shape, uint64_t first, uint64_t last)
 {
-	if (first != last)
-		warn("the %s changed while it was listed: the entries are from versions %" PRIu64 " to %" PRIu64,
-			collection_kind_name(shape->kind), first, last);
+	if (first == last)
+		return EXIT_YES;
+	report("torn", NULL,
+		"the %s changed while it was listed: the entries are from versions %" PRIu64 " to %" PRIu64
+		", because a replica failed or lacks memory; repeat the command",
+		collection_kind_name(shape->kind), first, last);
+	return EXIT_TEMPORARY;
 }
 
 int collection_end(struct remote *remote, struct buffer *output, int status)
@@ -187,6 +211,16 @@ int collection_end(struct remote *remote, struct buffer *output, int status)
 
 	buffer_fini(output);
 	return remote_free(remote, printed != EXIT_YES ? printed : status);
+}
+
+int collection_check_prefix(const struct collection_settings *settings, const struct collection_shape *shape)
+{
+	char problem[VALUES_PROBLEM_SIZE];
+
+	if (!settings->prefix || verb_check_prefix(shape, bytes_of_text(settings->prefix), problem))
+		return EXIT_YES;
+	report("operand", NULL, "%s", problem);
+	return EXIT_USAGE;
 }
 
 int collection_refuse(const char *operand, enum type type)

@@ -20,10 +20,14 @@ struct collection_invocation {
 
 /* Whether the verb writes and takes any number of keys. If its only operand is `-`, the keys are the records of stdin. */
 bool collection_takes_keys(const struct collection_invocation *invocation);
+/* Whether the operand of a verb that takes keys is `-`. Exits if there are other operands too. */
+bool collection_has_key_input(const struct collection_invocation *invocation);
 /* For a command that reads its input before collection_find: exits unless this host's certificate allows the access. */
 void collection_require(const struct collection_invocation *invocation, bool writes);
 /* Reads all of stdin. Returns false if it exceeds size_max bytes. Exits after a read error. */
 bool collection_read_stdin(size_t size_max, struct buffer *input);
+/* Blocks until stdin may have more, while no request is in flight. Returns false if the client is cancelled. */
+bool collection_await_input(struct remote *remote);
 
 /* Connects to a member of the store, or prints an error and exits. The settings complete `wanted`. */
 struct remote *collection_find(const struct collection_invocation *invocation, struct remote_wanted wanted,
@@ -46,10 +50,12 @@ void collection_put_version(uint64_t version, struct buffer *output);
 int collection_print(struct buffer *output);
 /* The same between two pages: see remote_print. */
 int collection_print_page(struct remote *remote, struct buffer *output);
-/* Warns if the first and the last page of a list have different versions. */
-void collection_warn_torn(const struct collection_shape *shape, uint64_t first, uint64_t last);
+/* For the versions of the first and the last page of a list. If they differ, prints an error and returns EXIT_TEMPORARY. */
+int collection_check_torn(const struct collection_shape *shape, uint64_t first, uint64_t last);
 /* Prints the output, and frees it and the remote. Returns `status`, or the status of a failure to print. */
 int collection_end(struct remote *remote, struct buffer *output, int status);
+/* Checks --prefix with verb_check_prefix. Returns EXIT_YES, or EXIT_USAGE after printing an error. */
+int collection_check_prefix(const struct collection_settings *settings, const struct collection_shape *shape);
 /* Reports an operand that is not of its type. Returns EXIT_USAGE. */
 int collection_refuse(const char *operand, enum type type);
 

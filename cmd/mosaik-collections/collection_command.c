@@ -55,19 +55,10 @@ static bool is_patient(const struct collection_invocation *invocation)
 static bool takes_records(const struct collection_invocation *invocation)
 {
 	const char *entries = invocation->kind == COLLECTION_MAP ? "put" : invocation->kind == COLLECTION_PQUEUE ? "push" : "";
-	int dashes = 0;
 
-	for (int i = 0; i < invocation->count; i++)
-		dashes += strcmp(invocation->operand[i], "-") == 0;
-	if (dashes == 0)
-		return false;
-	if (invocation->count == 1 && strcmp(invocation->verb, entries) == 0)
-		return true;
-	if (!collection_takes_keys(invocation))
-		return false;
-	if (invocation->count > 1)
-		usage_error("'-' reads all keys from stdin, one per line, and cannot be combined with other keys");
-	return true;
+	if (strcmp(invocation->verb, entries) == 0)
+		return invocation->count == 1 && strcmp(invocation->operand[0], "-") == 0;
+	return collection_takes_keys(invocation) && collection_has_key_input(invocation);
 }
 
 static bool adds_lines(const struct collection_invocation *invocation)
@@ -94,6 +85,10 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 		usage_error("--delete and --to cannot be combined");
 	if (settings->delete && settings->ttl > 0)
 		usage_error("--delete and --ttl cannot be combined");
+	if (settings->prefixes.count > 1)
+		usage_error("%s takes only one --prefix; run it once for each prefix", verb->row.name);
+	if (verb_push_conflict(&settings->push))
+		usage_error("%s", verb_push_conflict(&settings->push));
 	if (settings->expect > 9)
 		usage_error("--expect: a store can be bootstrapped with at most 9 replicas");
 	if (!wanted || verb->action == VERB_DO_STATUS || verb->action == VERB_DO_MEMBERS)
@@ -239,7 +234,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 			command.framings = NULL;   /* settle_worker checks that this word is the verb */
 	collection_settings_rows(program->kind, rows);
 	first = options_parse(&command, argc, argv, &settings);
-	settings.prefix = settings.prefixes.count > 0 ? settings.prefixes.text[settings.prefixes.count - 1] : NULL;
+	settings.prefix = settings.prefixes.count > 0 ? settings.prefixes.text[0] : NULL;
 	settings.common.json = settings.common.framing == FRAMING_JSON;
 	settings.common.null = settings.common.framing == FRAMING_NULL;
 	status = run(program->kind, &command, &settings, &(struct words){argv + first, argc - first});

@@ -97,9 +97,9 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	dumper.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &dumper.shape);
 	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(dumper.remote, SKILL_HOLDING))
 		dumper.pages.last_list = PAGES_READY;
-	do
+	status = collection_check_prefix(invocation->settings, &dumper.shape);
+	while (status == EXIT_YES && dumper.status == EXIT_YES)
 		status = collection_read_page(dumper.remote, invocation->settings, &dumper.pages);
-	while (status == EXIT_YES && dumper.status == EXIT_YES);
 	if (status == EXIT_NO)
 		status = finish(invocation, &dumper);
 	status = remote_free(dumper.remote, dumper.status != EXIT_YES ? dumper.status : status);
@@ -143,6 +143,7 @@ int collection_dump_archive(enum collection_kind kind, const struct collection_s
 	dumper_init(&dumper, kind, settings->prefix);
 	archive_load(&(struct archive_request){settings->archive, collection_kind_name(kind), make_state, &dumper.shape},
 		&replica);
+	dumper.status = collection_check_prefix(settings, &dumper.shape);
 	while (dumper.status == EXIT_YES && pages_ask(&dumper.pages, &query)) {
 		if (export_read(&replica.state, &view, buffer_bytes(&query), &answer) != OK ||
 			pages_answer(&dumper.pages, replica.position, buffer_bytes(&answer)) != OK)

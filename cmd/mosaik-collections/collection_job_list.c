@@ -67,16 +67,17 @@ int collection_held_run(const struct collection_invocation *invocation)
 	if (invocation->count != 0 || (settings->taken && settings->failed))
 		usage_error("%s takes STORE and at most one of --taken and --failed", invocation->verb);
 	if (settings->descending)
-		warn("--desc has no effect with --taken or --failed");
+		usage_error("--desc cannot be combined with --taken or --failed; pipe the list into sort -rn");
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
 	if (!remote_check_capability(remote, SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
-	collection_warn_torn(&list.shape, list.pages.first, list.pages.last);
 	if (counts && status == EXIT_NO)
 		verb_show_count(&(struct verb_call){.options = &list.options}, list.pages.index, &list.output);
-	status = collection_end(remote, &list.output, status == EXIT_NO ? EXIT_YES : status);
+	if (status == EXIT_NO)
+		status = collection_check_torn(&list.shape, list.pages.first, list.pages.last);
+	status = collection_end(remote, &list.output, status);
 	pages_fini(&list.pages);
 	buffer_fini(&list.output);
 	return status;

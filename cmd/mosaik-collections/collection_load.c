@@ -56,7 +56,6 @@ struct loader {
 	struct write_pipeline pipeline;
 	uint64_t refused;            /* entries that a full queue rejected */
 	unsigned conditions;         /* enum pqueue_condition */
-	bool has_unnamed_evictions;  /* possibly */
 	uint64_t leased;             /* keys that were skipped */
 	enum { JOB_STATES_UNTRIED, JOB_STATES_KEPT, JOB_STATES_DROPPED } job_states;
 	struct entry_state state;    /* of the entry in `part` */
@@ -288,10 +287,7 @@ static void count_jobs(struct loader *loader, uint64_t sent, const struct result
 	if (pushed.stored + pushed.skipped < sent)
 		loader->refused += sent - pushed.stored - pushed.skipped;
 	job_report_refusals(&loader->shape, result);
-	if (!job_report_evictions(&loader->shape, result) && !loader->has_unnamed_evictions) {
-		loader->has_unnamed_evictions = true;
-		job_report_unknown_evictions();
-	}
+	job_report_evictions(&loader->shape, result);
 }
 
 /* Checks the store's result for a committed batch. Returns the reason for write_pipeline_on_result. */
@@ -422,7 +418,8 @@ int collection_load_run(const struct collection_invocation *invocation)
 	loader.removes = loader.has_keys && strcmp(invocation->verb, "add") != 0;
 	loader.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &loader.shape);
-	loader.conditions = verb_conditions(&options);
+	if (invocation->kind == COLLECTION_PQUEUE && !loader.removes)
+		loader.conditions = verb_conditions(&options);
 	if (loader.conditions != 0 && !remote_check_capability(loader.remote, SKILL_JOB_STAMPS))
 		return remote_free(loader.remote, EXIT_PROTOCOL);
 	status = await_leader(loader.remote);
@@ -441,7 +438,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 				loader.leased == 1 ? "" : "s");
 		if (loader.refused > 0)
 			report("full", NULL, "%" PRIu64 " entries were not stored: the queue is full%s", loader.refused,
-				settings->push.no_evict ? "" : ", and their priorities are too low");
+				settings->push.evict ? ", and their priorities are too low" : job_report_hint(&settings->push));
 		if (status != EXIT_YES) {
 			report_progress(&loader);
 		} else if (loader.refused > 0) {

@@ -24,6 +24,10 @@ struct worker_settings {
 	enum worker_protocol protocol; /* --persistent or --persistent-json */
 };
 
+struct update_settings {
+	bool allows_empty;             /* a CMD without output may erase a value */
+};
+
 struct collection_settings {
 	struct common common;
 	struct columns columns;        /* from -o of common: enum verb_column, or for watch enum change_column */
@@ -48,8 +52,9 @@ struct collection_settings {
 	uint64_t min_version;          /* 0: any; for `wait`, the version to wait for */
 	bool print_version;
 	struct revision_options revision;
+	struct update_settings update;
 	struct texts prefixes;         /* every --prefix */
-	const char *prefix;            /* the last of them; NULL: all keys */
+	const char *prefix;            /* the only one; NULL: all keys */
 	/* cas, wait, watch */
 	const char *from;              /* cas: a value; watch: the first version wanted. NULL: not given */
 	const char *to;                /* cas; NULL: not given */

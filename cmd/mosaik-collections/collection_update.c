@@ -187,9 +187,11 @@ static int parse_output(const struct updater *updater, struct buffer *after)
 			is_empty ? empty_hint(updater) : "");
 		return EXIT_DATA;
 	}
-	if (is_empty)
-		warn("'%s' wrote nothing, so the value becomes empty%s", program, empty_hint(updater));
-	return EXIT_YES;
+	if (!is_empty || updater->invocation->settings->update.allows_empty)
+		return EXIT_YES;
+	report("value", NULL, "'%s' wrote nothing%s, so the value is unchanged; use --allow-empty to store an empty value",
+		program, empty_hint(updater));
+	return EXIT_DATA;
 }
 
 /* Computes the next value with the verb. Returns the exit status. */

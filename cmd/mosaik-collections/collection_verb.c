@@ -78,7 +78,7 @@ static int show_answer(const struct collection_settings *settings, struct verb_c
 
 	if (status != EXIT_YES && status != EXIT_NO)
 		report("refused", NULL, "%s", call->problem);
-	else if (settings->print_version && status == EXIT_YES && call->respelling == RESPELLING_NONE)
+	else if (settings->print_version && status == EXIT_YES && !verb_is_midway(call))
 		collection_put_version(version, output);
 	else if (!settings->print_version && output->size > 0)
 		end_value(call, output);
@@ -104,6 +104,16 @@ static int take_large(struct remote *remote, const struct collection_settings *s
 	return status;
 }
 
+static void report_refusal(struct remote *remote, const struct collection_settings *settings, const struct verb_call *call)
+{
+	char text[VALUES_PROBLEM_SIZE];
+	const char *word = job_report_refusal(call, text);
+
+	report(word, NULL, "%s", text);
+	if (call->outcome == OUTCOME_FULL)
+		collection_explain_full(remote, settings, call->shape);
+}
+
 /* Like show_answer, but follows up the two refusals of a pqueue that need further requests. */
 static int handle_answer(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
 	const struct client_fact *answer, struct buffer *output)
@@ -114,16 +124,10 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 
 	if (is_queue && result.outcome == OUTCOME_LARGE && strcmp(call->verb->row.name, "take") == 0)
 		return take_large(remote, settings, call, output);
-	if (verb_has_option(call->verb, "replace") && !settings->push.replace && result.count == 0 && result.values == PARTS &&
-		!bytes_equal(result.value[PART_VALUE], buffer_bytes(&call->part[PART_VALUE])))
-		warn("another job with this key was replaced; "
-		     "'add STORE PRIO VALUE' generates a unique key, and --replace confirms");
 	status = show_answer(settings, call, answer->bytes, answer->position, output);
 	job_report_answer(call, answer->bytes);
-	if (is_queue && result.outcome == OUTCOME_FULL) {
-		report("full", NULL, "the queue is full, so the job was not stored");
-		collection_explain_full(remote, settings, call->shape);
-	}
+	if (status == EXIT_NO && verb_is_push(call->verb))
+		report_refusal(remote, settings, call);
 	if (status != EXIT_YES || output->size < PRINT_AT)
 		return status;
 	return verb_is_list(call->verb) && call->pages.resumes ? collection_print_page(remote, output)
@@ -159,7 +163,7 @@ static int run_call(struct remote *remote, const struct collection_settings *set
 			report_too_large(call);
 			last = EXIT_DATA;
 		} else if ((error = remote_ask(remote, &request, &answer)) != OK) {
-			last = remote_outcome(remote, error);
+			last = error == ERROR_OLDER_MEMBER && verb_fall_back(call) ? EXIT_YES : remote_outcome(remote, error);
 		} else {
 			first_version = call->pages.resumes ? first_version : answer.position;
 			version = answer.position;
@@ -169,7 +173,8 @@ static int run_call(struct remote *remote, const struct collection_settings *set
 		buffer_clear(&text);
 	}
 	buffer_fini(&text);
-	collection_warn_torn(call->shape, first_version, version);
+	if (status == EXIT_YES)
+		status = collection_check_torn(call->shape, first_version, version);
 	if ((last != EXIT_YES && last != EXIT_NO) || call->problem[0] == '\0')
 		return status;
 	report("operand", NULL, "%s", call->problem);
@@ -240,8 +245,6 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		usage_error("%s takes STORE%s%s; 'serve STORE --data DIR' must be running%s", verb->row.name,
 			*verb->usage ? " " : "", verb->usage,
 			invocation->kind == COLLECTION_PQUEUE ? ", and 'work STORE -- CMD' runs the jobs" : "");
-	if (settings->push.replace && settings->push.if_absent)
-		usage_error("--replace and --if-absent cannot be combined");
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {
@@ -254,6 +257,8 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		options.input = &whole;
 	}
 	remote = find_store(invocation, &call, &shape);
+	if (!remote_members_have(remote, verb_capabilities(&call)))
+		(void)verb_fall_back(&call);
 	if (!remote_check_capability(remote, verb_capabilities(&call)))
 		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)

@@ -284,7 +284,7 @@ static int read_filter(struct watcher *watcher)
 	if (key && values_parse_part(PART_KEY, type, bytes_of_text(key), &watcher->filter) != OK)
 		return collection_refuse(key, type);
 	watcher->digest = handle_text_digest(watcher->exact, buffer_bytes(&watcher->filter), invocation->settings->outcomes);
-	return EXIT_YES;
+	return collection_check_prefix(invocation->settings, &watcher->shape);
 }
 
 /* The result borrows from *storage. */

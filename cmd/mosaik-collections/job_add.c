@@ -46,7 +46,7 @@ static int on_result(struct job_adder *adder, struct bytes answer)
 
 	if (result_decode(answer, &result) != OK || !pqueue_report_read(&result, &added) || added.stored > adder->jobs)
 		return remote_malformed();
-	(void)job_report_evictions(&adder->shape, &result);
+	job_report_evictions(&adder->shape, &result);
 	for (size_t i = 0; i < added.stored; i++) {
 		verb_show_new_key(&call, added.first_serial + i, &keys);
 		adder->added_until = adder->line_of[i];
@@ -56,7 +56,8 @@ static int on_result(struct job_adder *adder, struct bytes answer)
 	buffer_fini(&keys);
 	if (status != EXIT_YES || added.stored == adder->jobs)
 		return status;
-	report("full", NULL, "the queue is full: line %" PRIu64 " was refused", adder->line_of[added.stored]);
+	report("full", NULL, "the queue is full: line %" PRIu64 " was refused%s", adder->line_of[added.stored],
+		job_report_hint(&adder->options.push));
 	return EXIT_NO;
 }
 
@@ -145,15 +146,6 @@ static bool has_room(const struct job_adder *adder)
 		adder->priority.size + adder->batch.size + adder->value.size <= BATCH_BYTES;
 }
 
-static bool await_input(struct job_adder *adder)
-{
-	struct client_fact fact;
-
-	while (remote_take(adder->remote, &fact))
-		continue;
-	return remote_wait(adder->remote, true, MSEC_NEVER);
-}
-
 /* Returns the exit status. */
 static int add_all(struct job_adder *adder)
 {
@@ -169,7 +161,7 @@ static int add_all(struct job_adder *adder)
 		if (input == FEED_RECORD) {
 			sequence_put(&adder->batch, buffer_bytes(&adder->value));
 			adder->line_of[adder->jobs++] = adder->line;
-		} else if (was_idle && !await_input(adder)) {
+		} else if (was_idle && !collection_await_input(adder->remote)) {
 			return on_failure(adder, ERROR_CANCELLED);
 		}
 	}

@@ -4,8 +4,8 @@
 #include "cmd/mosaik-collections/job_report.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
-#include "cmd/shared/verbs/verbs.h"
 #include "cmd/shared/options/options.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
@@ -22,24 +22,16 @@ static void warn_of_job(const char *fate, enum type type, struct bytes key)
 	buffer_fini(&text);
 }
 
-bool job_report_evictions(const struct collection_shape *shape, const struct result *result)
+void job_report_evictions(const struct collection_shape *shape, const struct result *result)
 {
-	struct pqueue_report report;
+	struct pqueue_report report = {0};
 	struct bytes key;
 
-	if (shape->capacity == 0 || result->outcome != OUTCOME_DONE || result->count == 0)
-		return true;
-	if (result->values == PARTS) {   /* the plain result of pqueue_push */
-		warn_of_job("evicted", shape->type[PART_KEY], result->value[PART_KEY]);
-		return true;
-	}
-	if (!pqueue_report_read(result, &report))
-		return false;
+	(void)pqueue_report_read(result, &report);
 	for (; report.evicted > 0 && sequence_next(&report.names, &key); report.evicted--)
 		warn_of_job("evicted", shape->type[PART_KEY], key);
 	if (report.evicted > 0)
 		warn("the queue is full: evicted %" PRIu64 " more jobs", report.evicted);
-	return true;
 }
 
 void job_report_refusals(const struct collection_shape *shape, const struct result *result)
@@ -53,19 +45,28 @@ void job_report_refusals(const struct collection_shape *shape, const struct resu
 			warn_of_job("refused", shape->type[PART_KEY], key);
 }
 
-void job_report_unknown_evictions(void)
-{
-	warn("a replica runs an older version, or is down and its version is unknown: "
-	     "if the queue was full, jobs were evicted that cannot be named");
-}
-
 void job_report_answer(const struct verb_call *call, struct bytes answer)
 {
 	struct result result;
 
-	if (!verb_is_push(call->verb) || result_decode(answer, &result) != OK || job_report_evictions(call->shape, &result))
-		return;
-	/* Without a delay, even a plain result has the evicted job, unless that is too large. */
-	if (result.left_out || call->options->delay > 0)
-		job_report_unknown_evictions();
+	if (verb_is_push(call->verb) && result_decode(answer, &result) == OK)
+		job_report_evictions(call->shape, &result);
+}
+
+const char *job_report_hint(const struct push_conditions *push)
+{
+	return push->evict || push->no_evict ? "" : "; --evict would remove the ready job with the lowest priority";
+}
+
+const char *job_report_refusal(const struct verb_call *call, char text[VALUES_PROBLEM_SIZE])
+{
+	if (call->outcome == OUTCOME_FULL) {
+		snprintf(text, VALUES_PROBLEM_SIZE, "the queue is full, so the job was not stored%s",
+			job_report_hint(&call->options->push));
+		return "full";
+	}
+	snprintf(text, VALUES_PROBLEM_SIZE,
+		"a job with this key has another value, so the job was not stored; "
+		"use --replace to overwrite it, or 'add' for a unique key");
+	return "exists";
 }

@@ -1,21 +1,20 @@
 /*
- * job_report.h - warns of the jobs that a push has evicted from a full queue.
+ * job_report.h - the messages about jobs that a queue has refused or evicted.
  */
 #ifndef CMD_JOB_REPORT_H
 #define CMD_JOB_REPORT_H
 
-#include "stores/collections/collection.h"
-#include "stores/collections/result.h"
+#include "cmd/shared/verbs/verbs.h"
 
-/* result: of any command that pushes or adds jobs. Returns false if jobs may have been evicted that it does not report. */
-bool job_report_evictions(const struct collection_shape *shape, const struct result *result);
-/* Prints the warning for that case. */
-void job_report_unknown_evictions(void);
-
-struct verb_call;
-/* Does both for the answer to a verb, if the verb pushes or adds a job. */
+/* Warns of each job that was evicted. result: of any command that pushes or adds jobs. */
+void job_report_evictions(const struct collection_shape *shape, const struct result *result);
+/* The same for the last answer to a verb, if the verb pushes or adds a job. */
 void job_report_answer(const struct verb_call *call, struct bytes answer);
 /* Warns of each job of a batch that a full queue has refused. */
 void job_report_refusals(const struct collection_shape *shape, const struct result *result);
+/* Returns the end of a message about a full queue, which names the option that would have stored the job; it may be empty. */
+const char *job_report_hint(const struct push_conditions *push);
+/* Explains why a verb that pushes or adds a job has ended with EXIT_NO. Returns the word of the error. */
+const char *job_report_refusal(const struct verb_call *call, char text[VALUES_PROBLEM_SIZE]);
 
 #endif

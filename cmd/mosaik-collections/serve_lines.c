@@ -93,6 +93,14 @@ static void complain(const struct line *line, const char *problem)
 	report("line", NULL, "line %" PRIu64 " of stdin: %s", line->number, problem);
 }
 
+static void complain_of_job(const struct line *line)
+{
+	char text[VALUES_PROBLEM_SIZE];
+
+	(void)job_report_refusal(&line->call, text);
+	complain(line, text);
+}
+
 /* Prints and frees the lines at the front that are done. */
 static void settle(struct serve_lines *lines)
 {
@@ -124,8 +132,8 @@ static void put_next(struct serve_lines *lines, struct line *line, struct group 
 
 		line->ticket = ++lines->ticket;
 		group_query(group, now, &(struct group_query){.ticket = line->ticket, .deadline = MSEC_NEVER,
-			.level = settings->local ? QUERY_LOCAL : QUERY_STRONG, .position = settings->min_version,
-			.query = buffer_bytes(&line->request), .takes_snapshot = verb_is_list(line->text.verb)});
+			.level = settings->local && !verb_is_midway(&line->call) ? QUERY_LOCAL : QUERY_STRONG,
+			.position = settings->min_version, .query = buffer_bytes(&line->request), .takes_snapshot = verb_is_list(line->text.verb)});
 	}
 }
 
@@ -164,6 +172,9 @@ static bool may_begin(const struct serve_lines *lines, const struct group *group
 	/* A cas of JSON may be sent twice (result_respells), and later writes must not overtake it. */
 	if (lines->options.shape.type[PART_VALUE] == TYPE_JSON && LIST_OF(lines->lines.prev, struct line, place)->text.options.from)
 		return false;
+	/* Nor may they overtake the later requests of a push. */
+	if (verb_is_midway(&LIST_OF(lines->lines.prev, struct line, place)->call))
+		return false;
 	first = LIST_OF(lines->lines.next, struct line, place);
 	return first->text.verb->writes == lines->next->text.verb->writes;
 }
@@ -201,6 +212,8 @@ int serve_lines_begin(struct serve_lines *lines, struct group *group, msec now)
 			lines->next = NULL;
 			list_append(&lines->lines, &line->place);
 			lines->count++;
+			if ((verb_capabilities(&line->call) & ~group_capabilities(group)) != 0)
+				(void)verb_fall_back(&line->call);
 			put_next(lines, line, group, now);
 			settle(lines);
 			continue;
@@ -275,7 +288,7 @@ void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now
 	if (status == EXIT_YES)
 		job_report_answer(&line->call, blob_bytes(fact->bytes));
 	else if (status == EXIT_NO && line && fact->reason == OK && verb_is_push(line->text.verb))
-		complain(line, "the queue is full, so the job was not stored");
+		complain_of_job(line);
 	if (status == EXIT_YES)
 		status = read_rest(line, &view);
 	if (view)

@@ -29,6 +29,8 @@ enum api_member {
 	API_TTL,
 	API_DELAY,
 	API_IF_ABSENT,
+	API_REPLACE,
+	API_EVICT,
 	API_NO_EVICT,
 	API_MAX,
 	API_DESC,
@@ -71,6 +73,7 @@ enum api_member {
 	API_FORCE,
 	API_MEMBERS,
 };
+_Static_assert(API_MEMBERS <= 64, "a set of members is one word");
 #define API_BIT(member) (UINT64_C(1) << (member))
 #define API_STEP_OPS "is has absent revision put del"
 

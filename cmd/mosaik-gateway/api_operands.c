@@ -67,7 +67,9 @@ static bool read_options(const struct api_value member[API_MEMBERS], struct api_
 	*options = (struct verb_options){.form = VERB_JSON,
 		.ttl = (msec)member[API_TTL].number,
 		.delay = (msec)member[API_DELAY].number,
-		.push = {.if_absent = member[API_IF_ABSENT].number, .no_evict = member[API_NO_EVICT].number},
+		.push = {.if_absent = member[API_IF_ABSENT].number,
+			.replace = member[API_REPLACE].number,
+			.evict = member[API_EVICT].number},
 		.revision.is_shown = member[API_REVISIONS].number,
 		.highest = member[API_MAX].number,
 		.descending = member[API_DESC].number};

@@ -89,7 +89,8 @@ static bool check_combinations(const struct api_request *request, struct api_for
 {
 	static const enum api_member conflicts[][2] = {{API_KEY, API_PREFIX}, {API_DELETE, API_TTL}, {API_KEYS, API_TTL},
 		{API_KEYS, API_PREFIX}, {API_IF_REVISION, API_PREFIX}, {API_KEY, API_ALL}, {API_KEYS, API_ALL},
-		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}, {API_AS, API_PUBLISHER}};
+		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}, {API_AS, API_PUBLISHER},
+		{API_REPLACE, API_IF_ABSENT}, {API_EVICT, API_NO_EVICT}};
 	const struct api_value *member = request->member;
 	const struct verb *verb = request->verb;
 	enum api_member selector = verb ? API_PREFIX : API_ALL; /* of a batch */

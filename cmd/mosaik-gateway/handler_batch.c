@@ -1,8 +1,11 @@
 /*
  * handler_batch.c - `retry`, and removal by prefix. It lists a page, changes its entries and continues, so it is not atomic.
  */
+#include <inttypes.h>
+
 #include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "stores/collections/sequence.h"
 
 #define PAGE_KEYS 4096
 
@@ -10,12 +13,29 @@ struct batch_task {
 	struct collection_pages pages; /* unused if the request names its keys */
 	struct buffer prefix;
 	struct buffer keys; /* a sequence, for the next command */
+	uint64_t named; /* different keys in the request */
 	uint64_t changed; /* entries */
 };
 
 static bool names_keys(const struct task *task)
 {
 	return task->request.member[API_KEY].name || task->request.member[API_KEYS].name;
+}
+
+static uint64_t count_distinct(struct bytes keys)
+{
+	struct id_table seen = {0};
+	struct bytes key;
+
+	while (sequence_next(&keys, &key)) {
+		struct id hash = id_hash(key);
+
+		id_table_put(&seen, &hash, &seen);
+	}
+	uint64_t count = seen.count;
+
+	id_table_fini(&seen);
+	return count;
 }
 
 static void start(struct task *task)
@@ -37,6 +57,7 @@ static void start(struct task *task)
 		.last_list = list,
 		.entry = pages_add_key,
 		.self = &batch->keys};
+	batch->named = count_distinct(buffer_bytes(&batch->keys));
 	task->shows_version = true;
 	(void)task_require(task, list == PAGES_FAILED ? SKILL_RESTORE : 0);
 }
@@ -51,8 +72,10 @@ static void step(struct task *task)
 		task_propose(task);
 	} else if (!names_keys(task) && pages_ask(&batch->pages, &task->command)) {
 		task_query(task, SNAPSHOT_NONE);
-	} else if (names_keys(task) && batch->changed == 0) {
-		api_fail(&task->error, 404, "not-found", "there is no such failed job");
+	} else if (batch->changed < batch->named) {
+		api_fail(&task->error, 404, "not-found",
+			"requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not failed jobs", batch->changed,
+			batch->named);
 		task_finish(task);
 	} else {
 		task_put_count(task, batch->changed);

@@ -17,12 +17,16 @@ struct verb_task {
 static void start(struct task *task)
 {
 	struct verb_task *state = task->state;
+	struct verb_call *call = &state->operands.call;
 
 	task->shows_version = true;
-	if (api_operands_read(&task->request, task_shape(task), &state->operands, &task->error))
-		(void)task_require(task, verb_capabilities(&state->operands.call));
-	else
+	if (!api_operands_read(&task->request, task_shape(task), &state->operands, &task->error)) {
 		task_finish(task);
+		return;
+	}
+	if (!channel_has_skills(task->user.channel, verb_capabilities(call)))
+		(void)verb_fall_back(call);
+	(void)task_require(task, verb_capabilities(call));
 }
 
 static bool continues_snapshot(const struct verb_call *call)
@@ -60,10 +64,16 @@ static void step(struct task *task)
 
 static void explain_no(struct task *task, enum outcome outcome)
 {
+	bool may_evict = !task->request.member[API_EVICT].name && !task->request.member[API_NO_EVICT].name;
+
 	if (outcome == OUTCOME_NOTHING)
 		api_fail(&task->error, 404, "not-found", "there is no such entry");
 	else if (outcome == OUTCOME_FULL)
-		api_fail(&task->error, 409, "full", "the queue is full, so the job was not stored");
+		api_fail(&task->error, 409, "full", "the queue is full, so the job was not stored%s",
+			may_evict ? "; 'evict' would remove the ready job with the lowest priority" : "");
+	else if (verb_is_push(task->request.verb))
+		api_fail(&task->error, 409, "exists",
+			"a job with this key has another value; use 'replace' to overwrite it, or add for a unique key");
 	else if (task->request.member[API_IF_REVISION].name)
 		api_fail(&task->error, 409, "mismatch", "the key does not have the required revision");
 	else if (verb_is_swap(task->request.verb))
@@ -72,34 +82,19 @@ static void explain_no(struct task *task, enum outcome outcome)
 		api_fail(&task->error, 409, "mismatch", "the entry already exists");
 }
 
-/* Adds "evicted" to the open output of a push. key: NULL if it is unknown. A truncated one may not be valid for its type. */
-static void put_evicted(enum type type, const struct bytes *key, struct buffer *out)
-{
-	if (out->size == 0)
-		json_put_open(out, NULL, '{');
-	if (key) {
-		json_put_name(out, NULL);
-		values_member("evicted", type_holds(type, *key) ? type : TYPE_BYTES, *key, out);
-	} else {
-		json_put_null(out, "evicted");
-	}
-}
-
-/* While a replica has an older version, the result has no report. */
+/* Adds "evicted" to the open output of a push. A truncated key may not be valid for its type. */
 static void report_eviction(const struct verb_call *call, const struct result *result, struct buffer *out)
 {
 	enum type type = call->shape->type[PART_KEY];
 	struct pqueue_report report;
 	struct bytes key;
 
-	if (result->values == PARTS) {
-		put_evicted(type, &result->value[PART_KEY], out);
-	} else if (pqueue_report_read(result, &report)) {
-		if (report.evicted > 0 && sequence_next(&report.names, &key))
-			put_evicted(type, &key, out);
-	} else if (result->left_out || call->options->delay > 0) {
-		put_evicted(type, NULL, out);
-	}
+	if (!pqueue_report_read(result, &report) || report.evicted == 0 || !sequence_next(&report.names, &key))
+		return;
+	if (out->size == 0)
+		json_put_open(out, NULL, '{');
+	json_put_name(out, NULL);
+	values_member("evicted", type_holds(type, key) ? type : TYPE_BYTES, key, out);
 }
 
 static void replace_with_omitted(uint64_t revision, struct buffer *out)
@@ -119,6 +114,11 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	struct result result;
 	int status;
 
+	if (answer->reason != OK) {
+		if (answer->reason != ERROR_OLDER_MEMBER || !verb_fall_back(call))
+			task_fail(task, answer->reason);
+		return;
+	}
 	if (result_decode(answer->bytes, &result) != OK) {
 		task_fail(task, ERROR_MALFORMED);
 		return;
@@ -138,7 +138,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		result = (struct result){.outcome = OUTCOME_MISMATCH, .left_out = true}; /* that of the cas */
 	status = verb_answer(call, answer->bytes, &task->output);
 	if (status == EXIT_NO) {
-		explain_no(task, result.outcome);
+		explain_no(task, call->outcome);
 		if (result.left_out)
 			replace_with_omitted(result.revision, &task->output);
 	} else if (result.outcome == OUTCOME_LARGE && call->verb->writes && call->verb->shown == SHOWN_VALUE) {
@@ -151,8 +151,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		api_fail(&task->error, api_status_of_exit(status), "refused", "%s", call->problem);
 		task_finish(task);
 	} else if (verb_is_push(call->verb)) {
-		if (call->shape->capacity > 0 && result.count > 0)
-			report_eviction(call, &result, &task->output);
+		report_eviction(call, &result, &task->output);
 		if (task->output.size > 0)
 			json_put_close(&task->output, "}\n");
 	}
@@ -165,5 +164,9 @@ static void fini(struct task *task)
 	api_operands_fini(&state->operands);
 }
 
-const struct task_handler handler_verb = {
-	.size = sizeof(struct verb_task), .start = start, .step = step, .on_answer = on_answer, .fini = fini};
+const struct task_handler handler_verb = {.size = sizeof(struct verb_task),
+	.start = start,
+	.step = step,
+	.on_answer = on_answer,
+	.takes_failures = true,
+	.fini = fini};

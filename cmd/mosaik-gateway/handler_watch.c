@@ -97,6 +97,10 @@ static bool read_filter(struct task *task, struct watch_task *watch)
 		return false;
 	if (member[API_PREFIX].name && !api_value_text(&member[API_PREFIX], TYPE_BYTES, &watch->filter, &task->error))
 		return false;
+	char problem[VALUES_PROBLEM_SIZE];
+
+	if (member[API_PREFIX].name && !verb_check_prefix(task_shape(task), buffer_bytes(&watch->filter), problem))
+		return api_fail(&task->error, 400, "operand", "%s", problem);
 	if (watch->filter.size > COLLECTION_ENTRY_MAX)
 		return api_fail(&task->error, 400, "too-large", "the key or prefix exceeds the limit of %u bytes",
 			COLLECTION_ENTRY_MAX);

@@ -71,7 +71,10 @@ load gateway
 	post 200 pqueue/q/add '{"priority":1,"value":"x"}' '{"key":*}'
 	printf '{"priority":2,"key":"big","value":"%0200000d"}\n' 7 >big
 	post 200 pqueue/q/push @big ''
-	post 200 pqueue/q/push '{"priority":1,"key":"z","value":""}' '{"evicted":"?*"}'
+	post 409 pqueue/q/push '{"priority":1,"key":"z","value":""}' '*"error":"full"*evict*"applied":"no"*'
+	post 409 pqueue/q/add '{"priority":3,"value":"x"}' '*"error":"full"*'
+	post 400 pqueue/q/add '{"priority":3,"value":"x","evict":true,"no_evict":true}' '*cannot be combined*'
+	post 200 pqueue/q/push '{"priority":1,"key":"z","value":"","evict":true}' '{"evicted":"?*"}'
 	post 200 pqueue/q/reprio '{"key":"z","priority":0}'
 	post 200 pqueue/q/cas '{"key":"z","from":"","to":"y"}'
 	post 200 pqueue/q/min '' '{"priority":0,"key":"z","value":"y"}'
@@ -79,7 +82,8 @@ load gateway
 	post 200 pqueue/q/take '{"max":true}'
 	[ "$reply" = "$(<big)" ]
 	post 200 pqueue/q/push @big
-	post 200 pqueue/q/add '{"priority":2,"value":"x"}' '{"key":*,"evicted":"z"}'
+	post 200 pqueue/q/add '{"priority":2,"value":"x","evict":true}' '{"key":*,"evicted":"z"}'
+	post 400 pqueue/q/push '{"priority":1,"key":"z","value":"","replace":true,"if_absent":true}' '*cannot be combined*'
 	post 200 pqueue/q/rm-range '{"range":"..=2"}'
 	post 404 pqueue/q/take
 	eventually get 200 status

@@ -136,7 +136,10 @@ def use_small_kinds(call: Gateway) -> None:
 def use_queue(call: Gateway) -> None:
     call("pqueue add", priority=1, value="x")
     call("pqueue push", priority=2, key="a", value="x")
-    assert "evicted" in call("pqueue push", priority=3, key="b", value="x")
+    call("pqueue push", 409, priority=2, key="a", value="y")
+    call("pqueue push", priority=2, key="a", value="y", replace=True)
+    call("pqueue push", 409, priority=3, key="b", value="x")
+    assert "evicted" in call("pqueue push", priority=3, key="b", value="x", evict=True)
     call("pqueue reprio", key="a", priority=1)
     call("pqueue set", key="a", value="y")
     call("pqueue cas", key="a", from_="y", to="z")
@@ -149,7 +152,7 @@ def use_queue(call: Gateway) -> None:
     call("pqueue ack", 410, lease=lease)
     assert [job["status"] for job in call("pqueue ls", failed=True)] == [7, None]
     assert call("pqueue len", failed=True) == {"count": 2}
-    assert call("pqueue retry", keys=["a", "missing"]) == {"count": 1}
+    assert call("pqueue retry", keys=["a", "a"]) == {"count": 1}
     call("pqueue retry", 404, key="a")
     assert call("pqueue retry", all=True) == {"count": 1}
     call("pqueue ack", lease=call("pqueue claim")["lease"])

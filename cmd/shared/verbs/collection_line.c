@@ -12,7 +12,7 @@
 
 enum line_option {
 	LINE_FROM, LINE_TO, LINE_PREFIX, LINE_MAX_FIRST, LINE_DESC, LINE_ABSENT, LINE_DELETE, LINE_IF_ABSENT, LINE_NO_EVICT,
-	LINE_OPERAND
+	LINE_EVICT, LINE_REPLACE, LINE_OPERAND
 };
 
 static const struct {
@@ -28,6 +28,8 @@ static const struct {
 	[LINE_DELETE] = {"--delete", PARTS},
 	[LINE_IF_ABSENT] = {"--if-absent", PARTS},
 	[LINE_NO_EVICT] = {"--no-evict", PARTS},
+	[LINE_EVICT] = {"--evict", PARTS},
+	[LINE_REPLACE] = {"--replace", PARTS},
 };
 
 static enum line_option option_at(const struct line_words *words, size_t n)
@@ -117,7 +119,10 @@ bool collection_line_read(struct line_words *words, struct bytes record, struct 
 		line->operand[i] = text_at(line, operand[i]);
 	line->options = (struct verb_options){.from = text_at(line, given[LINE_FROM]), .to = text_at(line, given[LINE_TO]),
 		.prefix = text_at(line, given[LINE_PREFIX]), .highest = given[LINE_MAX_FIRST] > 0, .descending = given[LINE_DESC] > 0,
-		.push = {.if_absent = given[LINE_IF_ABSENT] > 0, .no_evict = given[LINE_NO_EVICT] > 0}};
+		.push = {.if_absent = given[LINE_IF_ABSENT] > 0, .replace = given[LINE_REPLACE] > 0, .evict = given[LINE_EVICT] > 0,
+			.no_evict = given[LINE_NO_EVICT] > 0}};
+	if (verb_push_conflict(&line->options.push))
+		return line_words_refuse(words, 0, "takes either --replace or --if-absent, and either --evict or --no-evict");
 	return true;
 }
 

@@ -59,18 +59,47 @@ static void plain_push(const struct verb_call *call, struct buffer *out)
 	buffer_fini(&jobs);
 }
 
+const char *verb_push_conflict(const struct push_conditions *push)
+{
+	if (push->replace && push->if_absent)
+		return "--replace and --if-absent cannot be combined";
+	return push->evict && push->no_evict ? "--evict and --no-evict cannot be combined" : NULL;
+}
+
 unsigned verb_conditions(const struct verb_options *options)
 {
-	return (options->push.if_absent ? PQUEUE_IF_ABSENT : 0u) | (options->push.no_evict ? PQUEUE_NO_EVICT : 0u);
+	return (options->push.if_absent ? PQUEUE_IF_ABSENT : 0u) | (options->push.evict ? 0u : PQUEUE_NO_EVICT);
+}
+
+static bool compares_job(const struct verb_call *call)
+{
+	return call->verb->other == verb_encode_push && !call->options->push.replace && !call->options->push.if_absent;
+}
+
+struct stepped_push verb_stepped_push(const struct verb_call *call)
+{
+	return (struct stepped_push){.conditions = verb_conditions(call->options), .type = call->shape->type[PART_VALUE],
+		.key = buffer_bytes(&call->part[PART_KEY]), .value = buffer_bytes(&call->part[PART_VALUE])};
+}
+
+bool verb_fall_back(struct verb_call *call)
+{
+	if (!compares_job(call) || call->push_step != PUSH_STEP_NONE)
+		return false;
+	call->push_step = PUSH_STEP_IF_ABSENT;
+	return true;
 }
 
 void verb_encode_push(const struct verb_call *call, struct buffer *out)
 {
-	unsigned conditions = verb_conditions(call->options);
+	unsigned conditions = verb_conditions(call->options) | (compares_job(call) ? PQUEUE_ABSENT_OR_EQUAL : 0u);
+	struct stepped_push stepped = verb_stepped_push(call);
 	struct buffer plain = {0};
 
 	plain_push(call, conditions != 0 ? &plain : out);
-	if (conditions != 0)
+	if (call->push_step != PUSH_STEP_NONE)
+		push_steps_encode(call->push_step, &stepped, buffer_bytes(&plain), out);
+	else if (conditions != 0)
 		pqueue_push_with(out, conditions, buffer_bytes(&plain));
 	buffer_fini(&plain);
 }
@@ -174,8 +203,10 @@ uint64_t verb_capabilities(const struct verb_call *call)
 		skills |= call->verb->other == verb_encode_swap ? SKILL_JOBS : SKILL_HOLDING;
 	if (call->options->delay > 0 || call->verb->shown == SHOWN_TTL)
 		skills |= SKILL_RESTORE;
-	if (call->verb->other == verb_encode_add || verb_conditions(call->options) != 0)
+	if (verb_is_push(call->verb))
 		skills |= SKILL_JOB_STAMPS;
+	if (compares_job(call) && call->push_step == PUSH_STEP_NONE)
+		skills |= SKILL_V0_8;
 	return skills;
 }
 
@@ -239,6 +270,15 @@ static bool parse_range(struct verb_call *call, const char *text)
 	return call->range.to == PQUEUE_UNBOUNDED || parse_part(call, PART_PRIORITY, bytes_of_text(high), &call->to);
 }
 
+bool verb_check_prefix(const struct collection_shape *shape, struct bytes prefix, char problem[VALUES_PROBLEM_SIZE])
+{
+	if (prefix.size == 0 || type_size(shape->type[PART_KEY]) == 0)
+		return true;
+	snprintf(problem, VALUES_PROBLEM_SIZE, "a prefix cannot select keys of type %s; omit it, and filter the output",
+		type_name(shape->type[PART_KEY]));
+	return false;
+}
+
 /* Reads the operands of the next request. Returns false if one is invalid. */
 static bool read_operands(struct verb_call *call)
 {
@@ -263,6 +303,8 @@ static bool read_operands(struct verb_call *call)
 		else if (at < 2)
 			call->given[at] = which;
 	}
+	if (!verb_check_prefix(call->shape, prefix_of(call), call->problem))
+		return false;
 	if (options->revision.required && call->count > strlen(verb->spec)) {
 		snprintf(call->problem, sizeof call->problem, "a revision can be required for only one key; use txn for several");
 		return false;
@@ -347,7 +389,7 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 		value_query(call->shape, buffer_bytes(&call->part[PART_KEY]), request);
 		return true;
 	}
-	if (call->respelling == RESPELLING_REPEATS) {
+	if (call->respelling == RESPELLING_REPEATS || (call->push_step != PUSH_STEP_NONE && call->asked > 0 && !call->ended)) {
 		call->respelling = RESPELLING_NONE;
 		encode(call, request);
 		return true;
@@ -376,7 +418,12 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 
 bool verb_proposes(const struct verb_call *call)
 {
-	return call->verb->writes && call->respelling != RESPELLING_READS;
+	return call->verb->writes && call->respelling != RESPELLING_READS && call->push_step != PUSH_STEP_READ;
+}
+
+bool verb_is_midway(const struct verb_call *call)
+{
+	return call->respelling != RESPELLING_NONE || call->push_step != PUSH_STEP_NONE;
 }
 
 void verb_fini(struct verb_call *call)

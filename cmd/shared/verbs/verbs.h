@@ -15,6 +15,7 @@
 #include "cmd/shared/options/subcommand.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/pqueue_wire.h"
+#include "stores/collections/push_steps.h"
 #include "stores/collections/result.h"
 
 enum verb_form {
@@ -44,10 +45,14 @@ struct row_field {
 /* Appends one row of an entry or a change. The columns are indices into `field`. */
 void verb_put_row(enum verb_form form, const struct columns *columns, const struct row_field *field, struct buffer *out);
 
-/* For push, add and load of a pqueue. */
+/* For push, add and load of a pqueue. With none of them, a push removes no job that has another key or value. */
 struct push_conditions {
-	bool if_absent, no_evict, replace;
+	bool if_absent, replace, evict;
+	bool no_evict;               /* only names the default */
 };
+
+/* Returns why these conditions cannot be combined, or NULL. */
+const char *verb_push_conflict(const struct push_conditions *push);
 
 /* For the keys of a map; see collections/map_wire.h. */
 struct revision_options {
@@ -146,6 +151,8 @@ struct verb_call {
 	bool ended;
 	/* After a cas has failed: it reads a value that the result left out, or repeats with the spelling of result_respells. */
 	enum { RESPELLING_NONE, RESPELLING_READS, RESPELLING_REPEATS } respelling;
+	enum push_step push_step;    /* after verb_fall_back */
+	enum outcome outcome;        /* of the last answer, or of a push that took several requests */
 	uint64_t revision;           /* in the last answer; 0: none */
 	size_t asked;                /* how many requests were made */
 	struct collection_pages pages;   /* of a list */
@@ -154,6 +161,8 @@ struct verb_call {
 	char problem[VALUES_PROBLEM_SIZE];
 };
 
+/* Returns false, and why, if no text can match the start of this store's keys, because they are stored in binary. */
+bool verb_check_prefix(const struct collection_shape *shape, struct bytes prefix, char problem[VALUES_PROBLEM_SIZE]);
 /* Returns whether the verb reads page by page. */
 bool verb_is_list(const struct verb *verb);
 /* Returns whether the request can have this option of the command line. option: its long name, without dashes. */
@@ -161,10 +170,15 @@ bool verb_has_option(const struct verb *verb, const char *option);
 bool verb_is_swap(const struct verb *verb);   /* cas */
 /* Returns whether the verb pushes or adds a job to a pqueue. */
 bool verb_is_push(const struct verb *verb);
-/* Returns the conditions for that: enum pqueue_condition (collections/pqueue_intake.h). */
+/* Returns the conditions (collections/pqueue_intake.h) of `add` and `load`. `push` may have one more. */
 unsigned verb_conditions(const struct verb_options *options);
 /* Returns the capabilities (skill.h) that every member needs for this call. */
 uint64_t verb_capabilities(const struct verb_call *call);
+/*
+ * For a store that lacks those capabilities, or has refused the request with ERROR_OLDER_MEMBER. Returns whether the call
+ * continues with several requests that need fewer.
+ */
+bool verb_fall_back(struct verb_call *call);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);
 
@@ -174,6 +188,7 @@ bool verb_takes(const struct verb *verb, size_t count);
  */
 bool verb_next(struct verb_call *call, struct buffer *request);
 bool verb_proposes(const struct verb_call *call);   /* whether that request is a command */
+bool verb_is_midway(const struct verb_call *call);  /* whether a write needs another request before its outcome is known */
 /* Appends what is to be printed. Returns the exit status so far; if that is neither yes nor no, call->problem says why. */
 int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output);
 /* Appends a value as the options want it shown. */

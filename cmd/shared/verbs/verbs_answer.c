@@ -1,7 +1,7 @@
 /*
  * verbs_answer.c - what the answer to a verb means for stdout and the exit status; see verbs.h.
  */
-#include "cmd/shared/verbs/verbs.h"
+#include "cmd/shared/verbs/verbs_internal.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -297,6 +297,8 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 		return call->verb->minds ? EXIT_NO : EXIT_YES;
 	if (result->outcome != OUTCOME_MISMATCH)
 		return result->outcome == OUTCOME_FULL ? EXIT_NO : refuse(call, result);
+	if (verb_is_push(call->verb))
+		return EXIT_NO;
 	if (call->options->from && respell(call, result))
 		return EXIT_YES;
 	if (result->left_out && result->revision != 0)
@@ -307,6 +309,15 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 		return nonsense(call);
 	show_value(call, result->value[0], 0, out);
 	return EXIT_NO;
+}
+
+/* Returns whether a push continues with another request. */
+static bool step_push(struct verb_call *call, struct result *result)
+{
+	struct stepped_push push = verb_stepped_push(call);
+
+	call->push_step = push_steps_next(call->push_step, &push, result);
+	return call->push_step != PUSH_STEP_NONE;
 }
 
 int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output)
@@ -320,6 +331,9 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 		return answer_reread(call, answer);
 	if (result_decode(answer, &result) != OK)
 		return nonsense(call);
+	if (call->push_step != PUSH_STEP_NONE && step_push(call, &result))
+		return EXIT_YES;
+	call->outcome = result.outcome;
 	call->revision = result.revision;
 	if (result.outcome != OUTCOME_DONE)
 		return answer_no(call, &result, output);

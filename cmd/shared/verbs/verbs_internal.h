@@ -1,4 +1,4 @@
-/* verbs_internal.h - the functions of verbs.c that the rows of verbs_table.c name; see struct verb. */
+/* verbs_internal.h - the functions of verbs.c that verbs_answer.c and the rows of verbs_table.c use; see struct verb. */
 #ifndef CMD_VERBS_INTERNAL_H
 #define CMD_VERBS_INTERNAL_H
 
@@ -10,5 +10,6 @@ verb_encoder verb_encode_list, verb_encode_swap, verb_encode_insert, verb_encode
 	verb_encode_range;
 bool verb_next_sum(const struct verb_call *call, const struct bytes *before, struct buffer *after,
 	char problem[VALUES_PROBLEM_SIZE]);
+struct stepped_push verb_stepped_push(const struct verb_call *call); /* borrows from the call */
 
 #endif

@@ -48,7 +48,7 @@
 		"Delete this host's copy of a store that it no longer serves."}, .action = VERB_DO_DROP}
 
 #define UPDATE(operands) \
-	{{"update", operands, "replace the value with the output of CMD", READS " print-version", \
+	{{"update", operands, "replace the value with the output of CMD", READS " print-version allow-empty", \
 		"Replace the value with the output of CMD, which reads the old value on stdin.\n" \
 		"If another client writes the value meanwhile, CMD runs again."}, .action = VERB_DO_UPDATE}
 
@@ -62,12 +62,13 @@
 #define WATCH \
 	{{"watch", "STORE [-- CMD...]", "print each change, or run CMD for it", \
 		READS " from initial settle retry count columns", \
-		"Print each change, or run CMD for it."}, .action = VERB_DO_WATCH}
+		"Print each change, or run CMD for it. If CMD fails, exit with its status."}, .action = VERB_DO_WATCH}
 
 #define WATCH_AND_WAIT_FOR_KEY(for_watch) \
 	{{"watch", "STORE [KEY] [-- CMD...]", "print changes, or run CMD for each", \
 		READS " prefix from initial settle retry count columns" for_watch, \
-		"Print each change of the store or of KEY, or run CMD for it."}, .action = VERB_DO_WATCH}, \
+		"Print each change of the store or of KEY, or run CMD for it. If CMD fails,\n" \
+		"exit with its status."}, .action = VERB_DO_WATCH}, \
 	{{"wait", "STORE KEY|--members N", "wait until KEY exists", READS " absent value members", \
 		"Wait until KEY exists, or until the condition of an option holds."}, .action = VERB_DO_WAIT}
 
@@ -259,11 +260,12 @@ static const struct verb once_verbs[] = {
 
 static const struct verb pqueue_verbs[] = {
 	SERVE_AND_REPAIR(" capacity"),
-	{{"push", "STORE PRIO KEY VALUE|-", "add a job under KEY", WRITES " delay if-absent replace no-evict",
+	{{"push", "STORE PRIO KEY VALUE|-", "add a job under KEY", WRITES " delay if-absent replace evict no-evict",
 		"Add a job under a unique KEY; add generates one. A VALUE of - reads stdin.\n"
+		"Exit with status 1 if the queue is full, or if KEY has another value.\n"
 		"Example: mosaik-pqueue push jobs 5 build v17"},
 		VERB_IS_REQUEST, "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = verb_encode_push},
-	{{"add", "STORE PRIO VALUE|-", "add a job under a generated key", WRITES " delay no-evict",
+	{{"add", "STORE PRIO VALUE|-", "add a job under a generated key", WRITES " delay evict no-evict",
 		"Add a job under a new key, and print the key. Jobs of equal priority run in\n"
 		"the order of their arrival. With -, add a job for each line of stdin.\n"
 		"Example: ls *.wav | mosaik-pqueue add jobs 5 -"},
@@ -282,9 +284,9 @@ static const struct verb pqueue_verbs[] = {
 	{{"dismiss", "STORE", "reset the number of evicted jobs", WRITES,
 		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},
-	{{"retry", "STORE KEY...|--all", "requeue failed jobs", WRITES " all",
+	{{"retry", "STORE KEY...|-|--all", "requeue failed jobs (- is stdin)", WRITES " all",
 		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
-		"not that of a failed job."}, .action = VERB_DO_RETRY},
+		"not that of a failed job. With -, read the keys from stdin."}, .action = VERB_DO_RETRY},
 	{{"min", "STORE", "print the ready job of the lowest priority", READS " columns",
 		"Print the ready job with the lowest priority, or exit with status 1."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_min},
@@ -321,7 +323,7 @@ static const struct verb pqueue_verbs[] = {
 		"Remove all entries."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_clear},
 	UPDATE("STORE KEY -- CMD..."),
-	DUMP_AND_LOAD("", " if-absent no-evict"),
+	DUMP_AND_LOAD("", " if-absent evict no-evict"),
 	WATCH_AND_WAIT_FOR_KEY(" outcomes"),
 	STATUS,
 	{.row.name = NULL},

@@ -119,9 +119,14 @@ struct parts parts_of_pair(struct bytes key, struct bytes value)
 	return (struct parts){.mask = WITH_KEY | WITH_VALUE, .part = {[PART_KEY] = key, [PART_VALUE] = value}};
 }
 
+bool collection_same_typed(enum type type, struct bytes a, struct bytes b)
+{
+	return type == TYPE_JSON ? document_same(a, b) : bytes_equal(a, b);
+}
+
 bool collection_same_value(const struct collection *self, struct bytes a, struct bytes b)
 {
-	return self->shape.type[PART_VALUE] == TYPE_JSON ? document_same(a, b) : bytes_equal(a, b);
+	return collection_same_typed(self->shape.type[PART_VALUE], a, b);
 }
 
 struct parts collection_parts(const struct collection *self, const struct tree_entry *entry)
@@ -310,7 +315,7 @@ static uint64_t needs(const void *self, struct bytes command)
 	if (revision_command(op) != NULL)
 		return REVISION_OPS_NEED;
 	if (op >= JOB_STAMP)
-		return JOB_OPS_NEED | (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0);
+		return JOB_OPS_NEED | (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
 	if (op > HOLD_LIFETIME)
 		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
 	if (op >= HOLD_PUT)

@@ -176,6 +176,7 @@ void page_answer(struct page *page, bool more, struct buffer *answer);   /* answ
 
 /* Returns whether two values are one: json texts may write their numbers in different ways. */
 bool collection_same_value(const struct collection *self, struct bytes a, struct bytes b);
+bool collection_same_typed(enum type type, struct bytes a, struct bytes b);   /* the same for values of this type */
 struct parts collection_parts(const struct collection *self, const struct tree_entry *entry);
 struct parts parts_of_key(struct bytes key);
 struct parts parts_of_value(struct bytes value);
@@ -296,6 +297,7 @@ void pqueue_enter(struct collection *self, const struct parts *parts);   /* into
 void pqueue_leave(struct collection *self, const struct parts *parts);   /* which it is in */
 void pqueue_delay_ends(struct call *call, struct bytes key);             /* in pqueue_lease.c */
 command_function *pqueue_job_command(uint64_t op);                       /* NULL: not one of enum job_op */
+uint64_t pqueue_conditions_need(struct bytes command);                   /* the capabilities for the conditions of a push */
 void pqueue_check(const struct collection *self);
 
 #endif

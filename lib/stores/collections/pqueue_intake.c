@@ -5,17 +5,20 @@
 
 #include "core/base/check.h"
 #include "core/base/minmax.h"
+#include "core/wire/skill.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_internal.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/sequence.h"
 
-#define ALL_CONDITIONS (PQUEUE_IF_ABSENT | PQUEUE_NO_EVICT)
+#define ADD_CONDITIONS (PQUEUE_IF_ABSENT | PQUEUE_NO_EVICT)
+#define PUSH_CONDITIONS (ADD_CONDITIONS | PQUEUE_ABSENT_OR_EQUAL)
 
 struct pqueue_intake {
 	uint64_t conditions;
 	struct pqueue_report report;
 	struct buffer names;
+	bool has_mismatch;
 };
 
 /* ---- on the wire ---- */
@@ -34,6 +37,19 @@ void pqueue_add(struct buffer *out, const struct pqueue_addition *addition)
 	cbor_put_bytes(out, addition->priority);
 	cbor_put_uint(out, addition->delay);
 	cbor_put_bytes(out, addition->values);
+}
+
+/* The log has a push either as its client sent it, or inside pqueue_gated. */
+uint64_t pqueue_conditions_need(struct bytes command)
+{
+	struct cbor in;
+	uint64_t op = command_open(&in, command);
+
+	if (op == JOB_GATED) {
+		(void)cbor_uint(&in);
+		op = command_open(&in, cbor_bytes(&in));
+	}
+	return op == JOB_PUSH_WITH && (cbor_uint(&in) & PQUEUE_ABSENT_OR_EQUAL) ? SKILL_V0_8 : 0;
 }
 
 bool pqueue_report_read(const struct result *result, struct pqueue_report *out)
@@ -60,7 +76,9 @@ static void answer_report(struct call *call, struct pqueue_intake *intake, uint6
 	struct result result = {.outcome = OUTCOME_DONE, .count = report->stored, .values = 2};
 	struct buffer numbers = {0};
 
-	if (report->stored == 0)
+	if (report->stored == 0 && intake->has_mismatch)
+		result.outcome = OUTCOME_MISMATCH;
+	else if (report->stored == 0)
 		result.outcome = offered > report->skipped ? OUTCOME_FULL : OUTCOME_NOTHING;
 	cbor_put_array(&numbers, 3);
 	cbor_put_uint(&numbers, report->skipped);
@@ -87,15 +105,20 @@ static bool offer(struct call *call, struct pqueue_intake *intake, const struct 
 {
 	const struct collection *self = call->self;
 	bool is_full = self->shape.capacity > 0 && tree_count(&self->tree) == self->shape.capacity;
-	bool exists = intake->conditions != 0 && tree_get(&self->tree, parts->part[PART_KEY]) != NULL;
+	const struct tree_entry *present = intake->conditions != 0 ? tree_get(&self->tree, parts->part[PART_KEY]) : NULL;
 	struct tree_entry *old;
 	enum pushed pushed;
 
-	if (exists && (intake->conditions & PQUEUE_IF_ABSENT)) {
+	if (present && (intake->conditions & PQUEUE_IF_ABSENT)) {
 		intake->report.skipped++;
 		return false;
 	}
-	if (is_full && !exists && (intake->conditions & PQUEUE_NO_EVICT))
+	if (present && (intake->conditions & PQUEUE_ABSENT_OR_EQUAL) &&
+		!collection_same_value(self, pqueue_parts(present).part[PART_VALUE], parts->part[PART_VALUE])) {
+		intake->has_mismatch = true;
+		return false;
+	}
+	if (is_full && !present && (intake->conditions & PQUEUE_NO_EVICT))
 		return false;
 	pushed = pqueue_push_one(call, parts, state, &old);
 	if (pushed == PUSHED_NEW && old != NULL && intake->report.evicted++ < PQUEUE_NAMED_MAX)
@@ -160,7 +183,7 @@ bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes comma
 
 void pqueue_pushes_with(struct call *call)
 {
-	struct pqueue_intake intake = {.conditions = cbor_uint_up_to(&call->in, ALL_CONDITIONS)};
+	struct pqueue_intake intake = {.conditions = cbor_uint_up_to(&call->in, PUSH_CONDITIONS)};
 	struct pqueue_job_state state = {0};
 	uint64_t count = 0, op;
 	struct walk jobs = open_push(cbor_bytes(&call->in), &op), check = jobs;
@@ -228,7 +251,7 @@ static void add_values(struct call *call, const struct pqueue_addition *addition
 
 void pqueue_adds(struct call *call)
 {
-	struct pqueue_addition addition = {.conditions = (unsigned)cbor_uint_up_to(&call->in, ALL_CONDITIONS)};
+	struct pqueue_addition addition = {.conditions = (unsigned)cbor_uint_up_to(&call->in, ADD_CONDITIONS)};
 	struct buffer key = {0};
 	struct walk values;
 

@@ -4,7 +4,8 @@
  * Every member needs SKILL_JOB_STAMPS. A member that accepts a plain push for a queue with a capacity then wraps it in
  * pqueue_push_with, so that its client gets a report too.
  *
- * The outcome is DONE if any job was stored, otherwise FULL if any was refused, and otherwise NOTHING.
+ * The outcome is DONE if any job was stored. Otherwise it is MISMATCH if PQUEUE_ABSENT_OR_EQUAL refused any, FULL if the capacity
+ * refused any, or else NOTHING.
  */
 #ifndef COLLECTIONS_PQUEUE_INTAKE_H
 #define COLLECTIONS_PQUEUE_INTAKE_H
@@ -16,14 +17,16 @@
 
 enum pqueue_condition {
 	PQUEUE_IF_ABSENT = 1,   /* skip a job whose key is in the queue, in any state */
-	PQUEUE_NO_EVICT = 2     /* a full queue refuses every new key */
+	PQUEUE_NO_EVICT = 2,    /* a full queue refuses every new key */
+	/* Refuse a job whose key is in the queue with another value, as pqueue_cas compares them. Needs SKILL_V0_8. */
+	PQUEUE_ABSENT_OR_EQUAL = 4
 };
 
 /* Wraps pqueue_push, pqueue_push_many or pqueue_push_jobs. conditions: a set of enum pqueue_condition. */
 void pqueue_push_with(struct buffer *out, unsigned conditions, struct bytes push);
 
 struct pqueue_addition {
-	unsigned conditions;
+	unsigned conditions;   /* any but PQUEUE_ABSENT_OR_EQUAL */
 	struct bytes priority;
 	uint64_t delay;        /* as in struct pqueue_job_state */
 	struct bytes values;   /* a sequence (sequence.h) */

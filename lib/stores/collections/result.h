@@ -15,7 +15,7 @@
 enum outcome {
 	OUTCOME_DONE,            /* yes: done, found, swapped, won */
 	OUTCOME_NOTHING,         /* no: absent, empty, out of range, or there already; nothing was changed */
-	OUTCOME_MISMATCH,        /* a compare-and-swap that found something else, a `once` that was set before */
+	OUTCOME_MISMATCH,        /* a compare-and-swap that found something else, a `once` that was set before, a job's key in use */
 	OUTCOME_TYPE,            /* refused: a key or value is not of the collection's type */
 	OUTCOME_RANGE,           /* refused: an insertion beyond the end */
 	OUTCOME_FULL,            /* refused: the queue is full, and no entry is lower */

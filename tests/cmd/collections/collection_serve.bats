@@ -141,8 +141,8 @@ says() {
 	says 0 "" mosaik-pqueue rm-range q 0..=9
 	says 1 "" mosaik-pqueue min q
 	serve 1 pqueue small --capacity 2
-	for i in 1 2 3; do mosaik-pqueue push small "$i" "k$i" v; done
-	says 1 "mosaik-pqueue: error[full]: the queue is full, so the job was not stored" mosaik-pqueue push small 1 k4 v
+	for i in 1 2 3; do mosaik-pqueue push small "$i" "k$i" v --evict; done
+	says 1 "mosaik-pqueue: error[full]: the queue is full, so the job was not stored" mosaik-pqueue push small 1 k4 v --evict
 	says 0 $'2\tk2\tv\n3\tk3\tv' mosaik-pqueue ls small
 }
 

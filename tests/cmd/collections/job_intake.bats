@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-pqueue add, --if-absent, --no-evict, evictions, --job-timeout, and what a failed job records.
+# mosaik-pqueue add, --if-absent, --evict, --job-timeout, and what a failed job records.
 # tests/run: sanitized
 load ../helper
 load ../collections
@@ -35,21 +35,24 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 	prints $'7\n8' mosaik-pqueue ls q -o value
 }
 
-@test "every way to add a job names what it evicts, or refuses with --no-evict" {
+@test "every way to add a job is refused by a full queue, or names what --evict removes" {
 	replicas pqueue q a -- --capacity 1
 	head -c 100000 /dev/zero | mosaik-pqueue push q 1 large -
-	run -0 mosaik-pqueue push q 2 k2 x
+	run -0 mosaik-pqueue push q 2 k2 x --evict
 	[[ $output == *"evicted job 'large'" ]]
-	seq 3 1200 | sed 's/.*/&\tk&\tx/' | mosaik-pqueue load q 2>err
+	seq 3 1200 | sed 's/.*/&\tk&\tx/' | mosaik-pqueue load q --evict 2>err
 	prints "$(seq -f k%g 2 1199)" cut -d"'" -f2 err
-	for refused in 'push q 9000 new x' 'add q 9000 x' 'add q 9000 -' 'load q'; do
+	for refused in 'push q 9000 new x' 'add q 9000 x' 'add q 9000 -' 'load q' 'push q -'; do
 		read -ra words <<<"$refused"
+		run -1 mosaik-pqueue "${words[@]}" <<<$'9000\tnew\tx'
+		[[ $output == *'error[full]'*--evict* ]]
+		run -64 mosaik-pqueue "${words[@]}" --evict --no-evict </dev/null
 		run -1 mosaik-pqueue "${words[@]}" --no-evict <<<$'9000\tnew\tx'
 		[[ $output == *'error[full]'* ]]
 	done
-	key=$(mosaik-pqueue add q 9000 x 2>err)
+	key=$(mosaik-pqueue add q 9000 x --evict 2>err)
 	grep -q "evicted job 'k1200'" err
-	run -0 mosaik-pqueue push q 9001 delayed x --delay 1h
+	run -0 mosaik-pqueue push q 9001 delayed x --delay 1h --evict
 	[[ $output == *"evicted job '$key'" ]]
 }
 
@@ -82,7 +85,7 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 
 @test "load names the jobs that a full queue refuses" {
 	replicas pqueue q a -- --capacity 1
-	run -1 mosaik-pqueue load q --no-evict <<<$'1\ta\tx\n1\tb\tx\n1\ta\ty'
+	run -1 mosaik-pqueue load q <<<$'1\ta\tx\n1\tb\tx\n1\ta\ty'
 	[ "$(grep -o 'refused job.*' <<<"$output")" = "refused job 'b'" ]
 }
 

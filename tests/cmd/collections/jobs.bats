@@ -151,7 +151,7 @@ stubborn_job() {
 	replicas pqueue q a -- --capacity 2
 	mosaik-pqueue push q 5 a v
 	mosaik-pqueue push q 5 b v
-	run -1 mosaik-pqueue push q 1 low v
+	run -1 mosaik-pqueue push q 1 low v --evict
 	[[ $output == *'error[full]'*'not stored' ]]
 	for _ in a b; do run -1 mosaik-pqueue take q --retry 0 -- false; done
 	run -1 mosaik-pqueue push q 9 high v

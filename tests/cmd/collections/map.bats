@@ -203,8 +203,11 @@ load ../collections
 	[ "$output" = "new was not there" ]
 	run -64 mosaik-map update m n
 	mosaik-map put m word one
-	run -0 mosaik-map update m word -- sh -c 'while read -r word; do echo "$word"; done'
-	[[ $output == *"'sh' wrote nothing, so the value becomes empty (a shell's 'while read'"* ]]
+	run -65 mosaik-map update m word -- sh -c 'while read -r word; do echo "$word"; done'
+	[[ $output == *"'sh' wrote nothing (a shell's 'while read'"*--allow-empty* ]]
+	[ "$(mosaik-map get m word)" = one ]
+	mosaik-map update m word --allow-empty -- sed /one/d
+	[ "$(mosaik-map get m word -j)" = '{"key":"word","value":""}' ]
 }
 
 @test "watch: with -j and -0, CMD reads what would be printed" {
@@ -348,7 +351,7 @@ so"
 	holds told $'1|put|a key\nof two lines|it\'s\nso\n2|put|x|y\n3|remove|x|'
 }
 
-@test "watch -- CMD: one that fails is tried again, its failure is the exit status, a burst is one run" {
+@test "watch -- CMD: one that fails is tried again, its last failure stops the watch, a burst is one run" {
 	replicas map m a
 	for n in 1 2 3; do mosaik-map put m "k$n" "v$n"; done
 	# shellcheck disable=SC2016
@@ -356,11 +359,25 @@ so"
 	[ "$(cat tries)" = $'k1 v1\nk1 v1' ]
 	run -7 mosaik-map watch m --initial --retry 0 -- sh -c 'exit 7'
 	# shellcheck disable=SC2016
-	run -7 mosaik-map watch m --initial -c 3 -- sh -c 'echo "$MOSAIK_KEY" >>all; [ "$MOSAIK_KEY" != k2 ] || exit 7'
-	[ "$(cat all)" = $'k1\nk2\nk3' ]
+	run -7 mosaik-map watch m --initial -- sh -c 'echo "$MOSAIK_KEY" >>all; [ "$MOSAIK_KEY" != k2 ] || exit 7'
+	[[ $output == *'error[command]'*'status 7'*--retry* ]]
+	[ "$(cat all)" = $'k1\nk2' ]
+	run -7 mosaik-map watch m --initial --settle 10ms -- sh -c 'exit 7'
 	# shellcheck disable=SC2016
 	run -0 mosaik-map watch m --initial -c 3 --settle 200ms -- sh -c 'echo "$MOSAIK_EVENTS $MOSAIK_KEY"; cut -f 3,4'
 	[ "$output" = $'3 k3\nk1\tv1\nk2\tv2\nk3\tv3' ]
+}
+
+@test "a --prefix that would be ignored, or that no key can match, is refused" {
+	replicas map m a -- -T u64:str
+	mosaik-map put m 17 x
+	for verb in ls keys values len dump watch del; do
+		run -64 mosaik-map "$verb" m --prefix 1 --prefix 2
+		[[ $output == *'only one --prefix'* ]]
+		run -64 mosaik-map "$verb" m --prefix 1
+		[[ $output == *prefix*'type u64'* ]]
+	done
+	[ "$(mosaik-map len m --prefix '')" = 1 ]
 }
 
 @test "wait: for a store, a key, a value, its end, a version; or until the deadline" {

@@ -24,7 +24,7 @@ load ../collections
 	mosaik-pqueue set q a ONE
 	run -0 mosaik-pqueue get q a
 	[ "$output" = $'40\ta\tONE' ]
-	mosaik-pqueue push q 5 a one
+	mosaik-pqueue push q 5 a one --replace
 	mosaik-pqueue cas q a --from one --to uno
 	run -1 mosaik-pqueue cas q a --from one --to eins
 	run -0 mosaik-pqueue take q
@@ -39,17 +39,17 @@ load ../collections
 	[ -z "$output" ]
 }
 
-@test "a queue with a capacity keeps the highest" {
+@test "with --evict, a queue with a capacity keeps the highest" {
 	replicas pqueue q a b -- --capacity 3
 	for p in 10 20 30; do mosaik-pqueue push q $p k$p v; done
-	mosaik-pqueue push q 40 k40 v
-	run -1 mosaik-pqueue push q 5 k5 v
+	mosaik-pqueue push q 40 k40 v --evict
+	run -1 mosaik-pqueue push q 5 k5 v --evict
 	mosaik-pqueue reprio q k30 1
-	mosaik-pqueue push q 2 k30 w
+	mosaik-pqueue push q 2 k30 w --replace
 	run -0 mosaik-pqueue ls q
 	[ "$output" = $'2\tk30\tw\n20\tk20\tv\n40\tk40\tv' ]
 	mosaik-pqueue clear q
-	seq 1 9 | awk '{ printf "{\"priority\":%d,\"key\":\"k%d\",\"value\":\"v\"}\n", $1, $1 }' | mosaik-pqueue load q
+	seq 1 9 | awk '{ printf "{\"priority\":%d,\"key\":\"k%d\",\"value\":\"v\"}\n", $1, $1 }' | mosaik-pqueue load q --evict
 	run -0 mosaik-pqueue ls q
 	[ "$output" = $'7\tk7\tv\n8\tk8\tv\n9\tk9\tv' ]
 }

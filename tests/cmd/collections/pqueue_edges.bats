@@ -28,10 +28,10 @@ load ../collections
 	replicas pqueue q a -- --capacity 1
 	mosaik-pqueue push q 5 present v
 	{ printf '1\tlow\t%0200000d\n' 0 && printf '9\thigh\tv\n'; } >lines
-	run -1 mosaik-pqueue load q <lines
+	run -1 mosaik-pqueue load q --evict <lines
 	[[ $output == *'error[full]: 1 entries were not stored'* ]]
 	[ "$(mosaik-pqueue ls q -o key)" = high ]
-	run -65 mosaik-pqueue load q < <(cat lines && printf 'bad\tkey\tv\n')
+	run -65 mosaik-pqueue load q --evict < <(cat lines && printf 'bad\tkey\tv\n')
 	[[ $output == *"lines 1 to 2 are in pqueue 'q', except those that the full queue refused"* ]]
 }
 

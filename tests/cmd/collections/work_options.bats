@@ -126,7 +126,7 @@ evaluator() {
 
 @test "status reports an evicted job until it is dismissed" {
 	replicas pqueue q a -- --capacity 1
-	add first second
+	printf 'first\nsecond\n' | mosaik-pqueue add q 1 - --evict
 	run -1 mosaik-status
 	[[ $output == *"has lost 1 job"*"pqueue dismiss"* ]]
 	mosaik-pqueue dismiss q

@@ -148,7 +148,7 @@ bool work_is_result(const struct work_result *expected, const struct result *res
 /* ---- stamps and conditional pushes of a pqueue ---- */
 
 /* Sometimes adds a stamp or conditions to op. */
-void work_draw_job(const struct work_moment *moment, struct work_op *op);
+void work_draw_job(const struct work_content *seen, const struct work_moment *moment, struct work_op *op);
 /* Like work_encode, with the stamp or the conditions. */
 void work_encode_job(const struct work_shape *shape, const struct work_op *op, struct buffer *out);
 uint64_t work_take_token(struct bytes *result);   /* 0: it has none */

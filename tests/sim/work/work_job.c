@@ -11,7 +11,7 @@
 
 #define SKEW_MAX 5000   /* msec between the clocks of two stamps */
 
-void work_draw_job(const struct work_moment *moment, struct work_op *op)
+void work_draw_job(const struct work_content *seen, const struct work_moment *moment, struct work_op *op)
 {
 	struct rng rng;
 
@@ -23,7 +23,13 @@ void work_draw_job(const struct work_moment *moment, struct work_op *op)
 	if (op->verb == WORK_BACK && !op->undone)
 		op->status = (uint8_t)rng_below(&rng, 4);
 	op->has_report = op->verb == WORK_PUT_MANY;
-	op->conditions = op->has_report ? (unsigned)rng_below(&rng, 4) : 0;
+	op->conditions = op->has_report ? (unsigned)rng_below(&rng, 8) : 0;
+	for (size_t i = 0; (op->conditions & PQUEUE_ABSENT_OR_EQUAL) && i < op->many; i++) {
+		size_t at = work_find(seen, op->item[i].key);
+
+		if (at < seen->count && rng_below(&rng, 2) == 0)
+			op->item[i].value = seen->item[at].value; /* a drawn value is always new */
+	}
 }
 
 void work_encode_job(const struct work_shape *shape, const struct work_op *op, struct buffer *out)
@@ -73,19 +79,26 @@ void work_apply_push_with(struct step *step)
 {
 	const struct work_op *op = step->op;
 	uint64_t capacity = step->shape->shape.capacity, stored = 0, skipped = 0, evicted = 0;
+	enum outcome refusal = OUTCOME_FULL;
 	struct buffer *value = step->result->value, refused = {0};
 
 	for (size_t i = 0; i < op->many; i++) {
-		bool exists = work_find(step->content, op->item[i].key) < step->content->count, has_old = false;
+		size_t at = work_find(step->content, op->item[i].key);
+		bool exists = at < step->content->count, has_old = false;
+		bool differs = exists && (op->conditions & PQUEUE_ABSENT_OR_EQUAL) &&
+			step->content->item[at].value != op->item[i].value;
 		bool has_room = exists || capacity == 0 || step->content->count < capacity;
 		struct work_item old = {0};
 
-		if (exists && (op->conditions & PQUEUE_IF_ABSENT))
+		if (exists && (op->conditions & PQUEUE_IF_ABSENT)) {
 			skipped++;
-		else if ((has_room || !(op->conditions & PQUEUE_NO_EVICT)) && step_push(step, &op->item[i], &old, &has_old))
+		} else if (!differs && (has_room || !(op->conditions & PQUEUE_NO_EVICT)) &&
+			step_push(step, &op->item[i], &old, &has_old)) {
 			stored++;
-		else
+		} else {
 			put_job_name(&op->item[i], &refused);
+			refusal = differs ? OUTCOME_MISMATCH : refusal;
+		}
 		if (exists || !has_old)
 			continue;
 		evicted++;
@@ -99,5 +112,5 @@ void work_apply_push_with(struct step *step)
 	cbor_put_uint(&value[1], evicted);
 	cbor_put_uint(&value[1], 0);
 	step->result->values = 2;
-	step_answer(step, stored > 0 ? OUTCOME_DONE : skipped < op->many ? OUTCOME_FULL : OUTCOME_NOTHING, stored);
+	step_answer(step, stored > 0 ? OUTCOME_DONE : skipped < op->many ? refusal : OUTCOME_NOTHING, stored);
 }

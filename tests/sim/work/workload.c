@@ -258,7 +258,7 @@ void workload_command(struct workload *workload, struct rng *rng, size_t lineage
 	if (workload->shape.restores)
 		work_draw_restore(rng, &seen, &(struct work_moment){name * WORK_MANY, time_of(workload)}, &op);
 	if (workload->shape.holds && workload->shape.shape.kind == COLLECTION_PQUEUE)
-		work_draw_job(&(struct work_moment){name * WORK_MANY, time_of(workload)}, &op);
+		work_draw_job(&seen, &(struct work_moment){name * WORK_MANY, time_of(workload)}, &op);
 	remember(workload, name, &op);
 	put_name(name, out);
 	work_encode_job(&workload->shape, &op, out);

@@ -106,14 +106,14 @@ static void check_capabilities(const struct verb_call *call, struct bytes comman
 	state.ops->free(state.self);
 }
 
-/* A listing requests two pages. */
-static void record_verb(enum collection_kind kind, const char *line)
+/* A listing requests two pages. push: the conditions that the line does not spell out. */
+static void record_verb(enum collection_kind kind, const char *line, struct push_conditions push)
 {
 	struct collection_shape shape = shape_of(kind);
 	struct recorder recorder = begin(kind, line);
 	char text[LINE_MAX_SIZE], *word[WORDS_MAX] = {NULL}, *rest = NULL;
 	size_t count = 0;
-	struct verb_options options = {0};
+	struct verb_options options = {.push = push};
 	struct verb_call call = {.shape = &shape, .options = &options};
 	struct buffer answer = {0}, output = {0};
 
@@ -126,6 +126,8 @@ static void record_verb(enum collection_kind kind, const char *line)
 	options.delay = option(word, &count, "--delay", true) != NULL ? 60000 : 0;
 	options.push.if_absent = option(word, &count, "--if-absent", true) != NULL;
 	options.push.no_evict = option(word, &count, "--no-evict", true) != NULL;
+	options.push.evict &= !options.push.no_evict;
+	options.push.replace &= !options.push.if_absent;
 	options.highest = option(word, &count, "--max", true) != NULL;
 	options.descending = option(word, &count, "--desc", true) != NULL;
 	call.verb = verb_find(kind, word[0]);
@@ -148,6 +150,7 @@ static void record_verb(enum collection_kind kind, const char *line)
 	buffer_fini(&output);
 }
 
+/* The lines of a pqueue are those of 0.7, whose defaults are now --replace and --evict. */
 static const struct {
 	enum collection_kind kind;
 	const char *line;
@@ -305,7 +308,7 @@ static void requests_stay_as_they_are(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
-		record_verb(lines[i].kind, lines[i].line);
+		record_verb(lines[i].kind, lines[i].line, (struct push_conditions){.replace = true, .evict = true});
 	for (unsigned kind = 0; kind < COLLECTION_KINDS; kind++) {
 		record_pages((enum collection_kind)kind, "");
 		record_value((enum collection_kind)kind);
@@ -317,6 +320,10 @@ static void requests_stay_as_they_are(void **state)
 	record_swap(COLLECTION_CELL, false);
 	record_swap(COLLECTION_CELL, true);
 	record_swap(COLLECTION_PQUEUE, true);
+	record_verb(COLLECTION_PQUEUE, "push 5 new x", (struct push_conditions){0});
+	record_verb(COLLECTION_PQUEUE, "push 5 evicting x --delay", (struct push_conditions){.evict = true});
+	record_verb(COLLECTION_PQUEUE, "push 5 replacing x", (struct push_conditions){.replace = true});
+	record_verb(COLLECTION_PQUEUE, "add 5 new", (struct push_conditions){0});
 	speech_end(&speech);
 }
 

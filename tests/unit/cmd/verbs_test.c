@@ -344,6 +344,11 @@ static void full_queues_say_no(void **state)
 	shop.shape.capacity = 1;
 	shop.state = collection_new(&shop.shape);
 	assert_run(&shop, "push 5 a A", EXIT_YES, "");
+	assert_run(&shop, "push 6 c C", EXIT_NO, "");
+	assert_run(&shop, "add 6 C", EXIT_NO, "");
+	assert_run(&shop, "push 6 a other", EXIT_NO, "");
+	assert_run(&shop, "ls", EXIT_YES, "5\ta\tA\n");
+	shop.options.push.evict = true;
 	assert_run(&shop, "push 4 b B", EXIT_NO, "");
 	assert_run(&shop, "push 6 c C", EXIT_YES, "");
 	assert_run(&shop, "ls", EXIT_YES, "6\tc\tC\n");

@@ -133,6 +133,29 @@ static void conditions_protect_running_and_waiting_jobs(void **unused)
 	close_queue(&r);
 }
 
+static void a_compared_push_replaces_only_an_equal_job(void **unused)
+{
+	const unsigned safe = PQUEUE_ABSENT_OR_EQUAL | PQUEUE_NO_EVICT;
+	struct replicas r;
+
+	(void)unused;
+	open_queue(&r, TYPE_STR, 3);
+	assert_int_equal(push(&r, safe, "1 running r 2 a x 3 b y"), OUTCOME_DONE);
+	claim(&r, WALL);
+	assert_int_equal(push(&r, safe, "1 running other 1 a other 9 new z"), OUTCOME_MISMATCH);
+	assert_true(bytes_equal(report_of(&r).names, words("running a new")));
+	assert_int_equal(push(&r, safe, "9 new z"), OUTCOME_FULL);
+	assert_int_equal(push(&r, safe | PQUEUE_IF_ABSENT, "1 a other"), OUTCOME_NOTHING);
+	assert_int_equal(push(&r, safe, "4 a x 1 b other"), OUTCOME_DONE);
+	assert_int_equal(report_of(&r).stored, 1);
+	assert_int_equal(push(&r, 8, "1 a x"), OUTCOME_MALFORMED);
+	assert_int_equal(add(&r, WALL, PQUEUE_ABSENT_OR_EQUAL, "x"), OUTCOME_MALFORMED);
+	lease_renew(&r.command, T("running"), &holder);
+	assert_int_equal(replicas_do(&r), OUTCOME_DONE);
+	expect_takes(&r, "y x");
+	close_queue(&r);
+}
+
 static void a_report_names_a_whole_batch_of_long_keys(void **unused)
 {
 	uint8_t key[2 * PQUEUE_NAME_SIZE_MAX] = {0};
@@ -239,6 +262,7 @@ int main(void)
 		cmocka_unit_test(added_jobs_keep_their_order_with_any_key_type_and_clock),
 		cmocka_unit_test(add_replaces_no_job_and_stops_at_the_first_refusal),
 		cmocka_unit_test(conditions_protect_running_and_waiting_jobs),
+		cmocka_unit_test(a_compared_push_replaces_only_an_equal_job),
 		cmocka_unit_test(a_report_names_a_whole_batch_of_long_keys),
 		cmocka_unit_test(tokens_grow_after_a_clear_a_clock_step_and_without_a_stamp),
 		cmocka_unit_test(a_backup_keeps_failures_and_needs_no_new_capability),

@@ -5,6 +5,8 @@
 
 #include "node/version.h"
 #include "stores/collections/collection_internal.h"
+#include "stores/collections/pqueue_gated.h"
+#include "stores/collections/pqueue_intake.h"
 #include "stores/locks/lock_state.h"
 #include "streams/replica/stream_command.h"
 
@@ -91,6 +93,24 @@ static void collection_commands_keep_their_level(void **unused)
 	buffer_fini(&command);
 }
 
+static void the_conditions_of_a_push_keep_their_level(void **unused)
+{
+	struct state state = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE});
+
+	(void)unused;
+	for (unsigned conditions = 0; conditions < 8; conditions++) {
+		struct buffer push = {0}, gated = {0};
+
+		pqueue_push_with(&push, conditions, bytes_of(NULL, 0));
+		pqueue_gated(&gated, 0, buffer_bytes(&push));
+		assert_int_equal(level_needed(state.ops->needs(state.self, buffer_bytes(&push))), conditions < 4 ? 0 : 4);
+		assert_int_equal(level_needed(state.ops->needs(state.self, buffer_bytes(&gated))), conditions < 4 ? 1 : 4);
+		buffer_fini(&push);
+		buffer_fini(&gated);
+	}
+	state.ops->free(state.self);
+}
+
 static void lock_commands_keep_their_level(void **unused)
 {
 	struct state state = lock_state_new();
@@ -168,8 +188,9 @@ static void a_card_shows_the_level_of_its_release_and_of_its_groups(void **unuse
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(collection_commands_keep_their_level),
-		cmocka_unit_test(lock_commands_keep_their_level), cmocka_unit_test(stream_commands_keep_their_level),
-		cmocka_unit_test(this_release_has_the_latest_level), cmocka_unit_test(published_levels_keep_their_bits),
+		cmocka_unit_test(the_conditions_of_a_push_keep_their_level), cmocka_unit_test(lock_commands_keep_their_level),
+		cmocka_unit_test(stream_commands_keep_their_level), cmocka_unit_test(this_release_has_the_latest_level),
+		cmocka_unit_test(published_levels_keep_their_bits),
 		cmocka_unit_test(a_card_shows_the_level_of_its_release_and_of_its_groups)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

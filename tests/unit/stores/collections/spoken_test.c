@@ -200,6 +200,20 @@ static void say_stamps_and_reports(struct bytes many)
 	buffer_fini(&answer);
 }
 
+static void say_compared_pushes(void)
+{
+	struct state queue = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE});
+	struct buffer push = {0};
+
+	for (int i = 0; i < 2; i++) {
+		pqueue_push(&push, &(struct pqueue_entry){.priority = OTHER, .key = KEY, .value = i == 0 ? KEY : OTHER});
+		pqueue_push_with(&said, PQUEUE_ABSENT_OR_EQUAL | PQUEUE_NO_EVICT, buffer_bytes(&push));
+		say_applied(&queue, i == 0 ? "push of an absent job" : "push of another value");
+		buffer_fini(&push);
+	}
+	queue.ops->free(queue.self);
+}
+
 static void say_set(struct bytes many)
 {
 	set_add(&said, KEY);
@@ -349,6 +363,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_jobs();
 	say_stamps_and_reports(buffer_bytes(&many));
 	say_gated();
+	say_compared_pushes();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

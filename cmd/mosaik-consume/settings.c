@@ -297,25 +297,13 @@ static struct criterion where_of(const char *text)
 
 	if (flaw)
 		usage_error("--where: '%s' %s", text, flaw);
-	if (criterion_warning(&criterion))
-		warn("--where: in '%s', %s", text, criterion_warning(&criterion));
 	return criterion;
-}
-
-static void warn_of_conflict(const struct criterion *criterion, size_t count)
-{
-	const struct criterion *conflict = criteria_find_conflict(criterion, count);
-
-	if (conflict && conflict->kind == CRITERION_PREFIX)
-		warn("no record can match, so all are skipped: --where needs a JSON object, and none starts with this --prefix");
-	else if (conflict)
-		warn("no record can match, so all are skipped: every --where must hold, but '%.*s' has two values; "
-		     "use one consumer or group for each", (int)conflict->path.size, (const char *)conflict->path.data);
 }
 
 void settings_criteria(const struct consume_settings *settings, struct buffer *out)
 {
 	struct criterion criterion[CRITERIA_MAX];
+	char mistake[CRITERION_MISTAKE_SIZE];
 	size_t count = 0;
 
 	if (settings->where.count + (settings->prefix != NULL) > CRITERIA_MAX)
@@ -326,7 +314,8 @@ void settings_criteria(const struct consume_settings *settings, struct buffer *o
 		criterion[count++] = where_of(settings->where.text[i]);
 	if (count > 0 && criteria_encode(criterion, count, out) != OK)
 		usage_error("--prefix and --where: the conditions are longer than %d bytes", CRITERIA_SIZE_MAX);
-	warn_of_conflict(criterion, count);
+	if (criterion_find_mistake(criterion, count, mistake))
+		usage_error("--where: %s", mistake);
 }
 
 const struct consume_settings settings_defaults = {

@@ -51,7 +51,10 @@ static bool read_conditions(const struct api_value member[API_MEMBERS], struct c
 		if (flaw)
 			return api_fail(error, 400, "usage", "element %zu of 'where' %s", n, flaw);
 	}
-	return true;
+	char mistake[CRITERION_MISTAKE_SIZE];
+
+	return !criterion_find_mistake(list->criterion, list->count, mistake) ||
+		api_fail(error, 400, "usage", "'where': %s", mistake);
 }
 
 static bool read_criteria(const struct api_value member[API_MEMBERS], struct criteria **out, struct api_error *error)

@@ -36,38 +36,56 @@ spool() {
 	run -64 mosaik-consume --where '>=1' s
 }
 
-@test "the syntax of other languages stays literal, with a warning" {
+@test "a mistaken filter is refused with its correction, and its group finishes nothing" {
+	local condition
 	replica
-	peek --where 'level==info'
-	grep 'second = is part of the value' err
-	peek --where '.level=info'
-	grep 'leading dot' err
-	peek --where 'level = info'
-	grep 'spaces are part' err
-	[ ! -s out ]
+	for condition in 'level==info' '.level=info' 'level = info' 'level="info"'; do
+		run -64 member --where "$condition" s
+		[[ $output == *"write 'level=info'"* ]]
+	done
+	run -64 member --where 'n~[[:digit:]]' s
+	[[ $output == *"write 'n~[0-9]'"* ]]
+	run -64 member --where level=info --where level=error s
+	[[ $output == *"'level' has two values"* ]]
+	run -64 member --prefix ERROR --where n=1 s
+	[[ $output == *"none starts with the prefix 'ERROR'"* ]]
+	[ "$(member --from begin --prefix '{' --where level=info -c 1 s | numbers)" = 10 ]
 }
 
-@test "a reversed operator stays a part of the value, and a pattern selects that value without a warning" {
+@test "a condition selects by the elements of an array, and an object counts as missing" {
+	replica
+	printf '%s\n' '{"n":20,"level":["info","audit"]}' '{"n":21,"level":[],"by":{"id":7}}' | mosaik-produce --replicated s
+	selects '10 20' --where level=info
+	selects '20' --where level=info --where 'level~audit'
+	selects '1 2 11 21' --where 'level!=info'
+	peek --where by=7
+	grep "no record of stream 's' has had the field 'by'" err
+}
+
+@test "a reversed operator is refused, and a pattern selects such a value" {
 	local value
 	replica
 	# shellcheck disable=SC2088  # a literal tilde
 	for value in '>500' '<5' '~/api'; do
 		mosaik-produce --replicated s -m "{\"n\":0,\"v\":\"$value\"}"
-		peek --where "v=$value"
-		[ "$(jq -r .v out)" = "$value" ]
-		grep "the ${value:0:1} is part of the value.* FIELD~${value:0:1}" err
+		run -64 mosaik-consume --where "v=$value" s
 		selects 0 --where "v~$value"
 	done
 	run -64 mosaik-consume --where 'n<>2' s
 	[[ $output == *'write !='* ]]
 }
 
-@test "a day that does not exist is a usage error, and deletes nothing" {
+@test "a day that does not exist, a short year and an age without a unit are usage errors, and delete nothing" {
 	local words
 	replica
 	for words in 'consume s --from' 'consume s --to' 'stream rewind s g' 'stream trim s'; do
 		run -64 mosaik $words 2025-11-31T12:00
 		[[ $output == *"'2025-11-31T12:00' does not exist, because that month has fewer days"* ]]
+		run -64 mosaik $words 25-11-30
+	done
+	for words in 'consume s --from' 'consume s --to' 'stream rewind s g --' 'stream trim s --'; do
+		run -64 mosaik $words -2
+		[[ $output == *"'-2' has no unit; write -2s"* ]]
 	done
 	selects '1 2 10 11'
 }

@@ -176,7 +176,8 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	reads '{"from":"-1h","to":"2"}' '0 1'
 	reads '{"from":"@0","to":"2001-01-01T00:00:00+01:00","wait":600}' ''
 	eventually reads '{"from":11,"to":"-0s"}' 11
-	for body in '{"where":"n=1"}' '{"where":[1]}' '{"where":["n"]}' '{"from":"noon"}' '{"to":"9999-01-01"}' '{"to":true}'; do
+	for body in '{"where":"n=1"}' '{"where":[1]}' '{"where":["n"]}' '{"from":"noon"}' '{"to":"9999-01-01"}' '{"to":true}' \
+		'{"where":["n==1"]}' '{"where":["n=1","n=2"]}' '{"from":"-2"}' '{"from":"25-01-04"}'; do
 		post 400 stream/s/read "$body" '*"usage"*'
 	done
 	reads '{"where":["n>12"],"wait":0.1}' ''

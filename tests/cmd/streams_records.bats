@@ -259,12 +259,3 @@ load helper
 	[ "$exit_status" = 143 ]
 	! kill -0 "$(cat running)" 2>/dev/null
 }
-
-@test "a filter that can match nothing causes a warning" {
-	ready mosaik-consume --as g --where a=1 --where b=1 --where a=2 s 2>values.err
-	grep "no record can match.*'a' has two values" values.err
-	ready mosaik-consume --prefix ERROR --where a=1 s 2>prefix.err
-	grep 'no record can match.*--prefix' prefix.err
-	ready mosaik-consume --prefix '{' --where a=1 --where b=2 s 2>right.err
-	run -1 grep match right.err
-}

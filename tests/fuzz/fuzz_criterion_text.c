@@ -12,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct field_survey survey = {0};
 	struct criteria *criteria = NULL;
 	struct buffer encoded = {0};
+	char mistake[CRITERION_MISTAKE_SIZE];
 	struct criterion parsed;
 
 	if (criterion_parse(text, &parsed) == NULL && criteria_encode(&parsed, 1, &encoded) == OK) {
@@ -19,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size_t operator_size = text.size - parsed.path.size - parsed.value.size;
 
 		ASSERT(error == OK && (operator_size == 1 || operator_size == 2));
-		(void)criterion_warning(&parsed);
+		(void)criterion_find_mistake(&parsed, 1, mistake);
 		field_survey_add(&survey, criteria, record);
 		bool is_match = criteria_match(criteria, record);
 

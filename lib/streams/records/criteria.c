@@ -136,8 +136,9 @@ static bool excludes_field(const struct criterion *one, const struct criterion *
 {
 	if (one->kind == CRITERION_PREFIX)
 		return !may_start_object(one->value);
-	return one->kind == CRITERION_FIELD && field->kind == CRITERION_FIELD && bytes_equal(one->path, field->path) &&
-		!bytes_equal(one->value, field->value);
+	if (field->kind != CRITERION_FIELD || !bytes_equal(one->path, field->path))
+		return false;
+	return one->kind == (bytes_equal(one->value, field->value) ? CRITERION_NOT_EQUAL : CRITERION_FIELD);
 }
 
 const struct criterion *criteria_find_conflict(const struct criterion *criterion, size_t count)
@@ -167,12 +168,14 @@ static bool is_in_order(const struct criterion *criterion, enum json_scalar type
 
 static bool matches_scalar(const struct criterion *criterion, struct bytes record)
 {
+	struct json_field_values values = json_field_values(record, criterion->path);
 	struct buffer scratch = {0};
+	enum json_scalar type;
 	struct bytes text;
-	enum json_scalar type = json_field_scalar(record, criterion->path, &scratch, &text);
-	bool is_match = type != JSON_SCALAR_NONE &&
-		(criterion->kind == CRITERION_WILDCARD ? wildcard_match(criterion->value, text) : is_in_order(criterion, type, text));
+	bool is_match = false;
 
+	while (!is_match && (type = json_field_next(&values, &scratch, &text)) != JSON_SCALAR_NONE)
+		is_match = criterion->kind == CRITERION_WILDCARD ? wildcard_match(criterion->value, text) : is_in_order(criterion, type, text);
 	buffer_fini(&scratch);
 	return is_match;
 }

@@ -3,6 +3,8 @@
  * reads and applies them, so that unwanted records never travel.
  *
  *     [[1, prefix], [kind, path, value], ...]      all of them have to hold
+ *
+ * A condition on an array holds if it holds for an element, and CRITERION_NOT_EQUAL if no element is equal.
  */
 #ifndef STREAMS_CRITERIA_H
 #define STREAMS_CRITERIA_H
@@ -23,7 +25,7 @@ enum criterion_kind {
 	CRITERION_AT_MOST = 5,
 	CRITERION_GREATER = 6,
 	CRITERION_AT_LEAST = 7,
-	CRITERION_WILDCARD = 8     /* the text of json_field_scalar matches the pattern `value` (wildcard.h) */
+	CRITERION_WILDCARD = 8     /* the text of json_field_next matches the pattern `value` (wildcard.h) */
 };
 
 struct criterion {
@@ -35,7 +37,7 @@ struct criterion {
 /* Appends 1 to CRITERIA_MAX conditions. ERROR_FULL: more than CRITERIA_SIZE_MAX bytes. */
 MUST_CHECK enum error criteria_encode(const struct criterion *criterion, size_t count, struct buffer *out);
 
-/* Returns a condition that no record can meet together with one of the others, or NULL. */
+/* Returns a condition that excludes one of the others, or NULL. Two values of a field count, although an array could have both. */
 const struct criterion *criteria_find_conflict(const struct criterion *criterion, size_t count);
 
 struct criteria;

@@ -1,8 +1,15 @@
 /* criterion_text.c - see criterion_text.h. */
 #include "streams/records/criterion_text.h"
 
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/minmax.h"
 #include "core/base/text.h"
 #include "streams/records/wildcard.h"
+
+#define SHOWN_MAX 128 /* bytes of a condition in a message */
+#define SHOWN(text) (int)u64_min((text).size, SHOWN_MAX), (const char *)(text).data
 
 /* An operator comes before those that are a part of it. */
 static const struct {
@@ -39,30 +46,142 @@ const char *criterion_parse(struct bytes text, struct criterion *out)
 	return "is not FIELD=VALUE, and has none of the operators != < <= > >= ~";
 }
 
-static const char *reversed_operator_warning(struct bytes value)
+/* ---- mistakes ---- */
+
+static void put_condition(const struct criterion *criterion, struct buffer *out)
 {
-	/* Without an operand, the character cannot be meant as an operator. */
-	switch (value.size > 1 ? value.data[0] : 0) {
-	case '>':
-		return "the > is part of the value; write FIELD>=... to compare, or FIELD~>... if the value starts with >";
-	case '<':
-		return "the < is part of the value; write FIELD<=... to compare, or FIELD~<... if the value starts with <";
-	case '~':
-		return "the ~ is part of the value; write FIELD~... for a pattern, or FIELD~~... if the value starts with ~";
-	default:
-		return NULL;
-	}
+	buffer_append(out, criterion->path);
+	for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
+		if (operators[i].kind == criterion->kind)
+			buffer_append(out, bytes_of_text(operators[i].text));
+	buffer_append(out, criterion->value);
 }
 
-const char *criterion_warning(const struct criterion *criterion)
+static bool is_quoted(struct bytes text)
 {
-	if (text_trim(criterion->path, TEXT_SPACE).size < criterion->path.size)
-		return "the spaces are part of the field's name";
-	if (text_starts_with(criterion->path, "."))
-		return "the leading dot is part of the field's name";
-	if (text_starts_with(criterion->value, "="))
-		return "the second = is part of the value";
-	if (criterion->kind != CRITERION_FIELD && text_starts_with(criterion->value, " "))
-		return "the space after the operator is part of the value";
-	return criterion->kind == CRITERION_FIELD ? reversed_operator_warning(criterion->value) : NULL;
+	return text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') && text.data[text.size - 1] == text.data[0];
+}
+
+/* Turns =>, =< and =~ around. Without an operand, the second character cannot be meant as an operator. */
+static bool reverse_operator(struct criterion *criterion)
+{
+	if (criterion->kind != CRITERION_FIELD || criterion->value.size < 2)
+		return false;
+	if (text_skip(&criterion->value, ">"))
+		criterion->kind = CRITERION_AT_LEAST;
+	else if (text_skip(&criterion->value, "<"))
+		criterion->kind = CRITERION_AT_MOST;
+	else if (text_skip(&criterion->value, "~"))
+		criterion->kind = CRITERION_WILDCARD;
+	return criterion->kind != CRITERION_FIELD;
+}
+
+/* Removes one mistake, and returns what it was; NULL: none is left. */
+static const char *correct_one(struct criterion *criterion)
+{
+	struct bytes path = criterion->path, value = criterion->value;
+
+	criterion->path = text_trim(path, TEXT_SPACE);
+	if (criterion->path.size < path.size)
+		return "spaces around the field";
+	if (text_skip(&criterion->path, ".") || text_skip(&criterion->path, "$."))
+		return "a dot before the field";
+	if (text_skip(&criterion->value, "="))
+		return "a second =";
+	if (reverse_operator(criterion))
+		return "a reversed operator";
+	if (text_span(&criterion->value, " ").size > 0)
+		return "a space after the operator";
+	if (!is_quoted(value))
+		return NULL;
+	criterion->value = bytes_of(value.data + 1, value.size - 2);
+	return "quotes around the value";
+}
+
+/* Appends the pattern with ranges in place of named classes. Returns whether it had one. */
+static bool expand_classes(struct bytes pattern, struct buffer *out)
+{
+	static const char *const classes[][2] = {{"[:digit:]", "0-9"}, {"[:lower:]", "a-z"}, {"[:upper:]", "A-Z"},
+		{"[:alpha:]", "a-zA-Z"}, {"[:alnum:]", "a-zA-Z0-9"}, {"[:xdigit:]", "0-9a-fA-F"}, {"[:blank:]", " \t"},
+		{"[:space:]", " \t"}, {"[:print:]", " -~"}, {"[:graph:]", "\\!-~"}, {"[:cntrl:]", "! -~"},
+		{"[:punct:]", "\\!-/:-@[-`{-~"}};
+	const size_t count = sizeof classes / sizeof *classes;
+	bool has_class = false;
+
+	while (pattern.size > 0) {
+		size_t i = 0, size = pattern.data[0] == '\\' && pattern.size > 1 ? 2 : 1;
+
+		while (i < count && !text_skip(&pattern, classes[i][0]))
+			i++;
+		has_class |= i < count;
+		buffer_append(out, i < count ? bytes_of_text(classes[i][1]) : bytes_of(pattern.data, size));
+		if (i == count)
+			pattern = bytes_of(pattern.data + size, pattern.size - size);
+	}
+	return has_class;
+}
+
+/* Returns the first mistake, or NULL. Appends the corrected condition, if there is one. */
+static const char *correct(struct criterion criterion, struct buffer *out)
+{
+	const char *cause = correct_one(&criterion);
+
+	while (correct_one(&criterion) != NULL)
+		continue;
+	if (criterion.path.size == 0)
+		return "no field before its operator";
+	if (text_ends_with(criterion.path, "!"))
+		return "a negated operator, and only != exists";
+	if (text_has(criterion.path, '<') || text_has(criterion.path, '>'))
+		return "two operators; give each condition separately";
+	if (text_has(criterion.path, '~')) {
+		put_condition(&criterion, out);
+		for (size_t i = 0; i < out->size; i++)
+			out->data[i] = out->data[i] == '=' ? '?' : out->data[i];
+		return "an = in its pattern, where it would be split";
+	}
+	put_condition(&(struct criterion){.kind = criterion.kind, .path = criterion.path}, out);
+	if (criterion.kind != CRITERION_WILDCARD)
+		buffer_append(out, criterion.value);
+	else if (expand_classes(criterion.value, out) && cause == NULL)
+		cause = "a named class";
+	return cause;
+}
+
+static bool find_foreign_syntax(const struct criterion *criterion, char out[CRITERION_MISTAKE_SIZE])
+{
+	struct buffer given = {0}, corrected = {0};
+	const char *cause = correct(*criterion, &corrected);
+
+	put_condition(criterion, &given);
+	if (cause != NULL && corrected.size > 0)
+		snprintf(out, CRITERION_MISTAKE_SIZE, "'%.*s' has %s; write '%.*s'", SHOWN(given), cause, SHOWN(corrected));
+	else if (cause != NULL)
+		snprintf(out, CRITERION_MISTAKE_SIZE, "'%.*s' has %s", SHOWN(given), cause);
+	buffer_fini(&given);
+	buffer_fini(&corrected);
+	return cause != NULL;
+}
+
+bool criterion_find_mistake(const struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE])
+{
+	for (size_t i = 0; i < count; i++)
+		if (criterion[i].kind != CRITERION_PREFIX && find_foreign_syntax(&criterion[i], out))
+			return true;
+	const struct criterion *conflict = criteria_find_conflict(criterion, count);
+
+	if (conflict == NULL)
+		return false;
+	if (conflict->kind == CRITERION_PREFIX)
+		snprintf(out, CRITERION_MISTAKE_SIZE, "a condition needs a JSON object, and none starts with the prefix '%.*s'",
+			SHOWN(conflict->value));
+	else if (conflict->kind == CRITERION_NOT_EQUAL)
+		snprintf(out, CRITERION_MISTAKE_SIZE, "'%.*s' cannot both have and lack the value '%.*s'",
+			SHOWN(conflict->path), SHOWN(conflict->value));
+	else
+		snprintf(out, CRITERION_MISTAKE_SIZE,
+			"every condition must hold, but '%.*s' has two values; use one consumer or group for each, "
+			"or exclude the other values with '%.*s!=VALUE'",
+			SHOWN(conflict->path), SHOWN(conflict->path));
+	return true;
 }

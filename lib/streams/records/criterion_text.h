@@ -10,7 +10,12 @@
  */
 const char *criterion_parse(struct bytes text, struct criterion *out);
 
-/* Returns NULL, or a warning about a part that is taken literally although other languages treat it as syntax. */
-const char *criterion_warning(const struct criterion *criterion);
+#define CRITERION_MISTAKE_SIZE 512
+
+/*
+ * Checks a new filter for the syntax of other languages, and for conditions that exclude each other. A consumer group with
+ * such a filter would finish every record unread. If it returns true, `out` has the cause and, if possible, the correction.
+ */
+bool criterion_find_mistake(const struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE]);
 
 #endif

@@ -15,12 +15,10 @@ void field_survey_add(struct field_survey *survey, const struct criteria *criter
 	bool is_needed = false;
 
 	for (size_t i = 0; i < criteria_count(criteria); i++) {
-		struct bytes text;
-
 		if (!is_missing(*survey, criteria, i))
 			continue;
 		is_needed = true;
-		if (json_field_text(criteria_skip_bom(record), criteria_at(criteria, i)->path, &text))
+		if (json_field_is_comparable(criteria_skip_bom(record), criteria_at(criteria, i)->path))
 			survey->found |= (uint8_t)(1U << i);
 	}
 	if (is_needed && survey->records < FIELD_SURVEY_ENOUGH)

@@ -153,15 +153,52 @@ static bool find_value(struct bytes record, struct bytes path, struct json_scan 
 	return follow(scan, path);
 }
 
+struct json_field_values json_field_values(struct bytes record, struct bytes path)
+{
+	struct json_field_values values = {.state = JSON_FIELD_IS_OVER};
+
+	if (find_value(record, path, &values.rest))
+		values.state = json_take(&values.rest, '[') ? JSON_FIELD_IS_ARRAY : JSON_FIELD_IS_SINGLE;
+	return values;
+}
+
+/* *out: the next string or literal as it is written, with its quotes. */
+static bool take_scalar(struct json_field_values *values, struct bytes *out)
+{
+	while (values->state != JSON_FIELD_IS_OVER) {
+		json_skip_space(&values->rest);
+		const uint8_t *start = values->rest.at;
+		bool is_valid = skip_value(&values->rest);
+
+		*out = bytes_of(start, (size_t)(values->rest.at - start));
+		if (!is_valid || values->state == JSON_FIELD_IS_SINGLE || !json_take(&values->rest, ','))
+			values->state = JSON_FIELD_IS_OVER;
+		if (is_valid && *start != '{' && *start != '[')
+			return true;
+	}
+	return false;
+}
+
 bool json_field_equals(struct bytes record, struct bytes path, struct bytes value)
 {
-	struct json_scan scan;
+	struct json_field_values values = json_field_values(record, path);
+	struct bytes text;
 
-	if (!find_value(record, path, &scan))
-		return false;
-	if (json_take(&scan, '"'))
-		return compare_string(&scan, value) == STRING_SAME;
-	return value.size > 0 && bytes_equal(take_literal(&scan), value);
+	while (take_scalar(&values, &text)) {
+		struct json_scan string = {text.data + 1, text.data + text.size};
+
+		if (text.data[0] == '"' ? compare_string(&string, value) == STRING_SAME : bytes_equal(text, value))
+			return true;
+	}
+	return false;
+}
+
+bool json_field_is_comparable(struct bytes record, struct bytes path)
+{
+	struct json_field_values values = json_field_values(record, path);
+	struct bytes text;
+
+	return (values.state == JSON_FIELD_IS_ARRAY && json_take(&values.rest, ']')) || take_scalar(&values, &text);
 }
 
 static uint64_t add_to_hash(uint64_t hash, struct bytes text, struct buffer *copy)
@@ -241,13 +278,15 @@ static void resolve_escapes(struct bytes text, struct buffer *out)
 	}
 }
 
-enum json_scalar json_field_scalar(struct bytes record, struct bytes path, struct buffer *scratch, struct bytes *out)
+enum json_scalar json_field_next(struct json_field_values *values, struct buffer *scratch, struct bytes *out)
 {
-	if (!json_field_text(record, path, out))
+	if (!take_scalar(values, out))
 		return JSON_SCALAR_NONE;
-	if (out->data[-1] != '"')
-		return out->data[0] == '{' || out->data[0] == '[' ? JSON_SCALAR_NONE : JSON_SCALAR_LITERAL;
+	if (out->data[0] != '"')
+		return JSON_SCALAR_LITERAL;
+	*out = bytes_of(out->data + 1, out->size - 2);
 	if (text_has(*out, '\\')) {
+		buffer_clear(scratch);
 		resolve_escapes(*out, scratch);
 		*out = buffer_bytes(scratch);
 	}

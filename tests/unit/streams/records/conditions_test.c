@@ -54,18 +54,17 @@ static void a_condition_splits_at_its_first_equals_sign(void **state)
 	static const struct {
 		const char *text, *path, *value;
 		enum criterion_kind kind;
-		bool warns;
-	} rows[] = {{"a=b=c", "a", "b=c", CRITERION_FIELD, false}, {"a~b=c", "a~b", "c", CRITERION_FIELD, false},
-		{"a<b=>", "a<b", ">", CRITERION_FIELD, false}, {"a~=b", "a~", "b", CRITERION_FIELD, false},
-		{"a= b", "a", " b", CRITERION_FIELD, false}, {"a!=", "a", "", CRITERION_NOT_EQUAL, false},
-		{"a<=1", "a", "1", CRITERION_AT_MOST, false}, {"a>=1", "a", "1", CRITERION_AT_LEAST, false},
-		{"a<b>c", "a", "b>c", CRITERION_LESS, false}, {"a b>~", "a b", "~", CRITERION_GREATER, false},
-		{"a.b~*<", "a.b", "*<", CRITERION_WILDCARD, false}, {"a==b", "a", "=b", CRITERION_FIELD, true},
-		{".a=b", ".a", "b", CRITERION_FIELD, true}, {"a = b", "a ", " b", CRITERION_FIELD, true},
-		{"a> 1", "a", " 1", CRITERION_GREATER, true}, {"a=>1", "a", ">1", CRITERION_FIELD, true},
-		{"a=<1", "a", "<1", CRITERION_FIELD, true}, {"a=~b", "a", "~b", CRITERION_FIELD, true},
-		{"a~>1", "a", ">1", CRITERION_WILDCARD, false}, {"a~~b", "a", "~b", CRITERION_WILDCARD, false},
-		{"a!=<b>", "a", "<b>", CRITERION_NOT_EQUAL, false}, {"a<>b=c", "a<>b", "c", CRITERION_FIELD, false}};
+	} rows[] = {{"a=b=c", "a", "b=c", CRITERION_FIELD}, {"a~b=c", "a~b", "c", CRITERION_FIELD},
+		{"a<b=>", "a<b", ">", CRITERION_FIELD}, {"a~=b", "a~", "b", CRITERION_FIELD},
+		{"a= b", "a", " b", CRITERION_FIELD}, {"a!=", "a", "", CRITERION_NOT_EQUAL},
+		{"a<=1", "a", "1", CRITERION_AT_MOST}, {"a>=1", "a", "1", CRITERION_AT_LEAST},
+		{"a<b>c", "a", "b>c", CRITERION_LESS}, {"a b>~", "a b", "~", CRITERION_GREATER},
+		{"a.b~*<", "a.b", "*<", CRITERION_WILDCARD}, {"a==b", "a", "=b", CRITERION_FIELD},
+		{".a=b", ".a", "b", CRITERION_FIELD}, {"a = b", "a ", " b", CRITERION_FIELD},
+		{"a> 1", "a", " 1", CRITERION_GREATER}, {"a=>1", "a", ">1", CRITERION_FIELD},
+		{"a=<1", "a", "<1", CRITERION_FIELD}, {"a=~b", "a", "~b", CRITERION_FIELD},
+		{"a~>1", "a", ">1", CRITERION_WILDCARD}, {"a~~b", "a", "~b", CRITERION_WILDCARD},
+		{"a!=<b>", "a", "<b>", CRITERION_NOT_EQUAL}, {"a<>b=c", "a<>b", "c", CRITERION_FIELD}};
 	static const char *const invalid[] = {"", "a", "a!", "=a", "!=a", "<=", ">1", "~a", "a<>1"};
 	char large[WILDCARD_SIZE_MAX + 3] = "a~";
 	struct criterion parsed;
@@ -75,12 +74,86 @@ static void a_condition_splits_at_its_first_equals_sign(void **state)
 		assert_null(criterion_parse(bytes_of_text(rows[i].text), &parsed));
 		assert_int_equal(parsed.kind, rows[i].kind);
 		assert_true(text_is(parsed.path, rows[i].path) && text_is(parsed.value, rows[i].value));
-		assert_int_equal(criterion_warning(&parsed) != NULL, rows[i].warns);
 	}
 	for (size_t i = 0; i < COUNT(invalid); i++)
 		assert_non_null(criterion_parse(bytes_of_text(invalid[i]), &parsed));
 	assert_null(criterion_parse(bytes_of(large, sizeof large - 1), &parsed));
 	assert_non_null(criterion_parse(bytes_of(large, sizeof large), &parsed));
+}
+
+/* Returns "" for a filter without a mistake. */
+static const char *mistake_of(const char *conditions)
+{
+	static char mistake[CRITERION_MISTAKE_SIZE];
+	struct criterion criterion[CRITERIA_MAX];
+	size_t count = 0;
+
+	for (struct bytes rest = bytes_of_text(conditions); rest.size > 0; count++)
+		assert_null(criterion_parse(text_take(&rest, ";"), &criterion[count]));
+	return criterion_find_mistake(criterion, count, mistake) ? mistake : "";
+}
+
+static void a_mistake_is_reported_with_a_correction_that_has_none(void **state)
+{
+	static const char *const corrections[][2] = {{"a==b", "a=b"}, {"a!==b", "a!=b"}, {".a=b", "a=b"}, {"$.a.b=c", "a.b=c"},
+		{"a = b", "a=b"}, {"a= b", "a=b"}, {"a> 1", "a>1"}, {"a=>1", "a>=1"}, {"a=<1", "a<=1"}, {"a=~b*", "a~b*"},
+		{"a=\"b\"", "a=b"}, {" .a == 'b c'", "a=b c"}, {"a~*b=c=*", "a~*b?c?*"},
+		{"a~x[[:digit:][:upper:]]*", "a~x[0-9A-Z]*"}};
+	static const char *const refused[] = {"a!~b", ".=b", " =b", "a>1&&b=2", "a=1;a=2", "a=1;b=1;a!=1"};
+	static const char *const accepted[] = {"a=b=c", "a=", "a=>", "a=\"", "a b=c d", "a~>1", "a~~b", "a!=<b>", "a~\\\"b\"",
+		"a~\\[:digit:]", "a=[:digit:]", "a=1;a=1", "a!=1;a!=2", "a=1;a!=2", "a=1;a~2", "a=1;b=2"};
+	char ending[TEXT_MAX];
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(corrections); i++) {
+		snprintf(ending, sizeof ending, "; write '%s'", corrections[i][1]);
+		if (!text_ends_with(bytes_of_text(mistake_of(corrections[i][0])), ending))
+			fail_msg("%s: %s", corrections[i][0], mistake_of(corrections[i][0]));
+		assert_string_equal(mistake_of(corrections[i][1]), "");
+	}
+	for (size_t i = 0; i < COUNT(refused); i++)
+		assert_string_not_equal(mistake_of(refused[i]), "");
+	for (size_t i = 0; i < COUNT(accepted); i++)
+		assert_string_equal(mistake_of(accepted[i]), "");
+}
+
+static void a_condition_on_an_array_holds_for_any_element(void **state)
+{
+	static const char record[] = "{\"a\":[ {\"b\":1}, [2], \"\\ud83d\", \"x\\u0079\" ,30,null ],\"none\":[ ],\"z\":4}";
+
+	(void)state;
+	expect("a=xy", record, true);
+	expect("a=30", record, true);
+	expect("a=null", record, true);
+	expect("a~x?;a>29;a<31;a!=1;a!=2;a!=4", record, true);
+	expect("a=1", record, false);
+	expect("a=2", record, false);
+	expect("a>30", record, false);
+	expect("a!=xy", record, false);
+	expect("none~*", record, false);
+	expect("none=", record, false);
+	expect("none!=1", record, true);
+	expect("a=2", "{\"a\":[1],2}", false);
+	expect("a=cut", "{\"a\":[1,\"cut", false);
+}
+
+static void an_object_counts_as_a_missing_field(void **state)
+{
+	static const struct {
+		const char *record;
+		bool is_missing;
+	} rows[] = {{"{\"a\":{\"b\":1}}", true}, {"{\"a\":[{\"b\":1}]}", true}, {"{\"a\":[]}", false},
+		{"{\"a\":[{},2]}", false}};
+	struct criteria *criteria = filter_of("a=1");
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		struct field_survey survey = {0};
+
+		field_survey_add(&survey, criteria, bytes_of_text(rows[i].record));
+		assert_int_equal(field_survey_missing(survey, criteria, true) != NULL, rows[i].is_missing);
+	}
+	criteria_free(criteria);
 }
 
 static void cases_beyond_the_model(void **state)
@@ -161,7 +234,7 @@ static void draw_member(struct rng *rng, const char *name, struct model_value *v
 		value->type = LITERAL;
 	fprintf(out, "\"%s\":%s", value->type == ABSENT ? "other" : name, rng_below(rng, 2) == 0 ? " " : "");
 	if (value->type == CONTAINER)
-		fputs(rng_below(rng, 2) == 0 ? "[1]" : "{\"a\":1}", out);
+		fputs(rng_below(rng, 2) == 0 ? "[[1]]" : "{\"a\":1}", out);
 	else if (value->type == LITERAL)
 		fputs(value->text, out);
 	else
@@ -289,6 +362,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_condition_splits_at_its_first_equals_sign),
+		cmocka_unit_test(a_mistake_is_reported_with_a_correction_that_has_none),
+		cmocka_unit_test(a_condition_on_an_array_holds_for_any_element),
+		cmocka_unit_test(an_object_counts_as_a_missing_field),
 		cmocka_unit_test(cases_beyond_the_model),
 		cmocka_unit_test(filters_agree_with_the_model),
 		cmocka_unit_test(filters_are_sets),

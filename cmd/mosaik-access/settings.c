@@ -74,5 +74,7 @@ const struct command command = {
 	.subcommand_size = sizeof subcommands[0],
 	.notes = notes,
 	.common = "network network-file peer identity bind no-local discover timeout wait json columns quiet verbose",
+	.operand_option = "serial",
+	.operand_hint = "run the command once for each certificate",
 	.network_optional = true,
 };

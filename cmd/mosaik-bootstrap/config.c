@@ -145,6 +145,8 @@ static void warn_if_unserved(const struct config_checker *checker, const struct 
 		check_rules(checker, line);
 	if (line->argv)
 		check_command(line->argv[0]);
+	if (line->has_ambiguous_keep)
+		warn("stream '%s' is served only if it exists: " SERVE_LINE_AMBIGUOUS_KEEP, line->name);
 	/* A running daemon warns only if it has no data of the store. */
 	if (checker->settings->only_check && checker->settings->requires_expect &&
 		serve_line_lacks_expect(line, checker->settings->expect))

@@ -7,6 +7,8 @@
 
 #include "cmd/shared/kinds/store_line.h"
 
+#define SERVE_LINE_AMBIGUOUS_KEEP "the m in its --keep is ambiguous; write 600s for ten minutes, or 10M for a size"
+
 /* Calls `each` for every store in the text; the callback takes ownership of the strings. Invalid text exits the process. */
 void serve_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self);
 /* Returns whether the word is the long name of an option of a serve line, without the dashes. */

@@ -113,6 +113,12 @@ static bool awaits_expect(const struct served_store *store)
 		!group_role(store->host.participant.group).has_entries;
 }
 
+static bool awaits_keep(const struct served_store *store)
+{
+	return store->phase == STORE_SERVED && store->host.participant.group && store->host.line.has_ambiguous_keep &&
+		!group_role(store->host.participant.group).has_entries;
+}
+
 /* Sets or clears the store's fault in the node's health report. */
 static void set_trouble(struct served_store *store)
 {
@@ -137,11 +143,14 @@ static void set_trouble(struct served_store *store)
 	else if (store->removal.phase == REMOVAL_BLOCKED)
 		snprintf(text, sizeof text, "%s '%s' has no serve line, and is served only until the daemon restarts",
 			store->host.line.kind, store->host.line.name);
+	else if (awaits_keep(store))
+		snprintf(text, sizeof text, "stream '%.80s' is not created: " SERVE_LINE_AMBIGUOUS_KEEP, store->host.line.name);
 	else if (awaits_expect(store))
 		snprintf(text, sizeof text, "%s '%s' only joins existing replicas, because of require-expect",
 			store->host.line.kind, store->host.line.name);
 	bool is_unserved = (store->phase == STORE_CLOSED && store->backoff > 0) || is_queued(store) ||
-		store->phase == STORE_OPENING || store->phase == STORE_TAKEN_OVER || store->phase == STORE_TOO_LARGE;
+		store->phase == STORE_OPENING || store->phase == STORE_TAKEN_OVER || store->phase == STORE_TOO_LARGE ||
+		awaits_keep(store);
 
 	store->fault = is_unserved ? FAULT_NOT_SERVED : awaits_expect(store) ? FAULT_NO_EXPECT : FAULT_OTHER;
 	node_set_fault(runtime_node(store->stores->session->runtime), store->host.line.listed,
@@ -590,7 +599,8 @@ static void store_turn(struct served_store *store, msec now)
 		set_trouble(store);
 	if (is_open(store))
 		store_host_turn(&store->host, now);
-	if (store->fault == FAULT_NO_EXPECT && !awaits_expect(store))
+	if ((store->fault == FAULT_NO_EXPECT && !awaits_expect(store)) ||
+		(store->fault == FAULT_NOT_SERVED && store->phase == STORE_SERVED && !awaits_keep(store)))
 		set_trouble(store);
 	if (is_open(store) && store->host.participant.is_online)
 		store->backoff = 0;

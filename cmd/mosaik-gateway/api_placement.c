@@ -1,10 +1,13 @@
 /* api_placement.c - see api_placement.h. */
 #include "cmd/mosaik-gateway/api_placement.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/verbs/shape_text.h"
 #include "mesh/discovery/card.h"
+#include "stores/values/document.h"
 #include "streams/replica/stream_command.h"
 
 static uint64_t number_or(const struct api_value *value, uint64_t fallback)
@@ -42,6 +45,24 @@ static bool read_tag(const struct api_value *tag, struct pool_spec *spec, struct
 	return is_valid || api_fail(error, 400, "operand", "'on' must be a tag of 1 to %d bytes", POOL_NAME_MAX);
 }
 
+/* A JSON number counts seconds, as the schema says. A string follows the rules of --keep. */
+static bool check_keep(const struct api_value *keep, struct api_error *error)
+{
+	enum retention_limit kind = RETENTION_IS_TIME;
+	struct buffer text = {0};
+
+	if (document_text(keep->json, &text)) {
+		buffer_append(&text, bytes_of("", 1));
+		kind = retention_text_read_limit((const char *)text.data, &(struct stream_retention){0});
+	}
+	buffer_fini(&text);
+	return (kind != RETENTION_LACKS_UNIT && kind != RETENTION_IS_AMBIGUOUS) ||
+		api_fail(error, 400, "operand",
+			"'keep' is an age, and needs a unit other than m: write \"%" PRIu64
+			"s\", or give a size as 'keep_bytes'",
+			(keep->number + 999) / 1000);
+}
+
 bool api_placement_read(const struct api_request *request, struct pool_request *out, struct api_error *error)
 {
 	const struct api_value *member = request->member;
@@ -63,6 +84,8 @@ bool api_placement_read(const struct api_request *request, struct pool_request *
 	} else if (!read_types(request, spec, error)) {
 		return false;
 	}
+	if (member[API_KEEP].name && !check_keep(&member[API_KEEP], error))
+		return false;
 	if (member[API_ON].name && !read_tag(&member[API_ON], spec, error))
 		return false;
 	if (member[API_REPLICAS].name && spec->replicas % 2 == 0)

@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-produce/numbered.h"
+#include "cmd/shared/options/retention_text.h"
+#include "core/base/memory.h"
 #include "core/base/one_line.h"
 #include "disk/inotify/watched_files.h"
 #include "streams/replica/stream_batch.h"
@@ -132,19 +134,19 @@ static void read_rate(struct produce_settings *settings)
 	usage_error("--rate: '%s' is not a rate (100/s, 10/m, 1/h)", text);
 }
 
-/* "64M", or with --data also "7d" and "all". A small letter is a time's, as 10m would be both. */
+/* "64M", or with --data also "7d" and "all". */
 static void read_keep(struct produce_settings *settings)
 {
 	const char *text = settings->keep_text;
-	size_t size = text ? strlen(text) : 0;
-	bool is_time = size > 0 && strchr("smhdw", text[size - 1]) && options_duration(text, &settings->keep_for) == OK;
 
 	if (!text || strcmp(text, "none") == 0)
 		return;
-	if (is_time || strcmp(text, "all") == 0)
-		settings->keep = UINT64_MAX;
-	else if (options_size(text, &settings->keep) != OK || settings->keep == 0)
-		usage_error("--keep: '%s' is not a size (64M), a time (7d), 'all' or 'none'", text);
+	char *copy = memory_copy_text(text);
+	struct stream_retention retention = retention_text_parse(&(struct texts){&copy, 1});
+
+	memory_free(copy);
+	settings->keep = retention.bytes;
+	settings->keep_for = retention.age;
 	if (settings->keep == UINT64_MAX && !settings->data)
 		usage_error("--keep %s needs --data DIR; without it, give a size such as 64M", text);
 }
@@ -391,5 +393,6 @@ const struct command command = {
 	.notes = notes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
 	.check = check,
-	.data_option = 'm',
+	.operand_option = "message",
+	.operand_hint = "for several records, use: printf '%s\\n' ONE TWO | mosaik-produce STREAM",
 };

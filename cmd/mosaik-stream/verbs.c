@@ -14,7 +14,6 @@
 #include "core/wire/cbor.h"
 
 #define START_POLL 20 /* msec between requests to a stream that is starting */
-#define TRIM_PAUSE 5000 /* msec */
 
 static bool pause_briefly(struct stream_client *client)
 {
@@ -212,25 +211,6 @@ int verbs_keep(const struct stream_invocation *invocation)
 	return verbs_close(&client, NULL);
 }
 
-/* Gives the user time to interrupt a trim whose age has no unit. The pause does not count towards -W. */
-static void announce_trim(struct stream_client *client, uint64_t end)
-{
-	const struct stream_info *info = &client->info;
-	msec until = remote_now(client->remote) + TRIM_PAUSE;
-	struct client_fact ignored;
-
-	warn("%" PRIu64 " of %" PRIu64 " records will be deleted%s", end - info->first, info->next - info->first,
-		end > info->first ? " in 5 seconds; Ctrl-C cancels" : "");
-	if (end == info->first)
-		return;
-	remote_deadline(client->remote, msec_after(remote_session(client->remote)->deadline, TRIM_PAUSE));
-	while (remote_next(client->remote, until, &ignored))
-		continue;
-	remote_check_member(client->remote);
-	if (remote_is_cancelled(client->remote))
-		client->status = remote_outcome(client->remote, ERROR_CANCELLED);
-}
-
 int verbs_trim(const struct stream_invocation *invocation)
 {
 	struct given_position where = stream_offset_parse("trim", invocation->operand[0], POSITION_START, host_wall());
@@ -241,8 +221,6 @@ int verbs_trim(const struct stream_invocation *invocation)
 	if (!verbs_connect(&client, invocation, ACCESS_SERVE) || !verbs_find_offset(&client, where, &trim.offset) ||
 		!verbs_warn_unfinished(&client, trim.offset))
 		return verbs_close(&client, NULL);
-	if (stream_offset_lacks_unit(invocation->operand[0]))
-		announce_trim(&client, trim.offset);
 	if (verbs_propose(&client, &trim, &result) && result.kind != STREAM_APPLIED)
 		verbs_report_rejected(&client);
 	return verbs_close(&client, NULL);

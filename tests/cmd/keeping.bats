@@ -89,3 +89,17 @@ load helper
 	[ "$(mosaik-consume -c 1000 --from begin all | sort -nu)" = "$(seq 1000)" ]
 	run -64 mosaik-produce --collect logs all
 }
+
+@test "a retention needs a unit with one meaning, and none is printed without" {
+	local words
+	ready mosaik-stream serve s --keep 1h40m --keep 5000B --expect 1 --lan --data replica
+	for words in 'produce p -m a --data d --keep' 'stream create t --keep' 'stream serve t --data d --keep' 'stream keep s'; do
+		run -64 mosaik $words 100m
+		[[ $output == *'write 6000s for minutes, or 100M for'* ]]
+		run -64 mosaik $words 30
+		[[ $output == *"'30' has no unit"* ]]
+	done
+	run -64 env MOSAIK_KEEP=100m mosaik-produce --data d -m a p
+	[ ! -e d ]
+	[ "$(mosaik-stream info s -w "$(scaled 60)" -o keep)" = '6000s 5000B' ]
+}

@@ -258,6 +258,8 @@ load pool
 	mosaik map create conf -T str:json
 	[ "$(post open map/conf/create '{}')" = 409 ]
 	[ "$(post open stream/orders/create '{"keep":"7d","replicas":3}')" = 503 ]
+	[ "$(post open stream/orders/create '{"keep":"100m"}')" = 400 ]
+	[ "$(post open stream/orders/create '{"keep":"30"}')" = 400 ]
 	[ "$(post open stream/orders/create '{"keep":"7d"}')" = 200 ]
 	mosaik stream create orders --keep 7d
 	[ "$(post open map/conf/destroy '{}')" = 409 ]

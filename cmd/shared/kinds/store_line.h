@@ -50,6 +50,7 @@ struct store_line {
 	enum preference preference;
 	unsigned reluctance; /* 0: not reluctant */
 	bool join_only;
+	bool has_ambiguous_keep; /* see retention_text_parse_line; implies join_only */
 	bool wan;
 };
 

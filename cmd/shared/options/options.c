@@ -269,6 +269,7 @@ struct parse {
 	enum given given[OPTIONS_ROWS_MAX];
 	struct option longs[OPTIONS_ROWS_MAX + 4];
 	const char *first_bind;     /* an earlier -b that differs from a later one; NULL: none */
+	const struct option_row *repeated;   /* an option whose earlier value a later one has replaced; NULL: none */
 	char letters[2 * OPTIONS_ROWS_MAX + 8];
 };
 
@@ -378,6 +379,19 @@ _Noreturn static void answer(const struct parse *parse, int code, const char *wo
 	exit(printed(EXIT_YES));
 }
 
+static bool is_operand_option(const struct command *command, const struct option_row *row)
+{
+	return command->operand_option && strcmp(row->name, command->operand_option) == 0;
+}
+
+/* For an option that occurs again, with `optarg`. */
+static bool drops_value(const struct parse *parse, const struct option_row *row)
+{
+	if (is_operand_option(parse->command, row))
+		return true;
+	return row->kind == OPTION_TEXT && optarg && strcmp(*(const char **)(void *)((char *)parse->settings + row->offset), optarg) != 0;
+}
+
 static void take_option(struct parse *parse, int code)
 {
 	size_t i = find_row(parse, code);
@@ -388,8 +402,8 @@ static void take_option(struct parse *parse, int code)
 	if (strcmp(row->name, "bind") == 0 && parse->given[i] == BY_LINE && !parse->first_bind &&
 		strcmp(((struct common *)parse->settings)->bind_text, optarg) != 0)
 		parse->first_bind = ((struct common *)parse->settings)->bind_text;
-	if (parse->given[i] == BY_LINE && row->letter && row->letter == parse->command->data_option)
-		warn("only the last -%c is used; for several, pipe them as lines", row->letter);
+	if (parse->given[i] == BY_LINE && i < parse->rows.own && drops_value(parse, row))
+		parse->repeated = row;
 	parse->given[i] = BY_LINE;
 	((struct common *)parse->settings)->said[i / 64] |= UINT64_C(1) << i % 64;
 	if (optarg) {
@@ -726,11 +740,23 @@ static void settle_bind(const struct parse *parse, const struct common *common)
 		options_refuse_second_bind(parse->first_bind);
 }
 
+/* The daemon joins its command line to its configuration file, in which the last value applies. */
+static void refuse_repetition(const struct parse *parse)
+{
+	for (size_t i = 0; i < parse->rows.own; i++)
+		if (strcmp(parse->rows.row[i]->name, "config") == 0)
+			return;
+	if (parse->repeated)
+		usage_error("--%s is given twice, but takes one value; %s", parse->repeated->name,
+			is_operand_option(parse->command, parse->repeated) ? parse->command->operand_hint : "give it once");
+}
+
 static void settle(const struct parse *parse, struct common *common)
 {
 	const struct command *command = parse->command;
 	bool takes_network = command->common && options_has_word(command->common, "network");
 
+	refuse_repetition(parse);
 	settle_network(parse, common, takes_network);
 	if (common->network_file && common->network_text == common->network_file)
 		take_invited_peers(parse, common);

@@ -6,7 +6,8 @@
  *
  * A value comes from the command line, otherwise from the program's own environment variable (MOSAIK_BOOTSTRAP_WAIT),
  * otherwise from the shared one (MOSAIK_WAIT). An empty variable counts as not set. Repeatable options on the command
- * line replace those in the environment. Long options cannot be abbreviated: a script that says --net would change
+ * line replace those in the environment. A program's own OPTION_TEXT names something to act on, so a second, different
+ * value is a usage error. For other options the last value applies, so that a wrapper's defaults can be overridden. Long options cannot be abbreviated: a script that says --net would change
  * its meaning as soon as there is a --net-something.
  */
 #ifndef CMD_OPTIONS_H
@@ -138,7 +139,8 @@ struct command {
 	bool framing_of_input;                 /* -F says how stdin is framed; -j beside it is about stdout alone */
 	const char *environment_prefix;        /* e.g. "MOSAIK_BOOTSTRAP_"; NULL: none */
 	void (*check)(const void *settings);   /* called last: calls usage_error for contradictions; NULL: nothing to check */
-	char data_option;                      /* letter of an option that replaces stdin, so a repetition drops data; 0: none */
+	const char *operand_option;            /* long name of an option that is refused twice, whatever its kind or value; NULL: none */
+	const char *operand_hint;              /* how to give several of them */
 	bool network_optional;                 /* takes -n, but can do without: see options_require_network */
 	bool stop_at_operand;                  /* the rest of the line belongs to another program */
 };

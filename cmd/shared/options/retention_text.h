@@ -1,4 +1,8 @@
-/* retention_text.h - the retention of a replicated stream, as users type and read it. */
+/*
+ * retention_text.h - the retention of a stream or a producer, as users type and read it.
+ *
+ * A misread limit deletes records, so it needs a unit that has one meaning: 30 and 100m are neither read nor written.
+ */
 #ifndef CMD_REPLICATED_RETENTION_TEXT_H
 #define CMD_REPLICATED_RETENTION_TEXT_H
 
@@ -7,10 +11,21 @@
 
 #define RETENTION_TEXT_SIZE 48
 
+enum retention_limit {
+	RETENTION_IS_INVALID,
+	RETENTION_LACKS_UNIT,
+	RETENTION_IS_AMBIGUOUS, /* minutes or mebibytes; the age is set to the minutes */
+	RETENTION_IS_TIME,
+	RETENTION_IS_SIZE
+};
+
+enum retention_limit retention_text_read_limit(const char *text, struct stream_retention *retention); /* sets one field */
+bool retention_text_is_limit(const char *text); /* a number with a unit */
 /* Reads a size, a time, one of each, or "all". Anything else, or no value, exits with status 64. */
 struct stream_retention retention_text_parse(const struct texts *values);
+/* The same, but an ambiguous value counts as minutes, and sets *is_ambiguous. No stream may be created with the result then. */
+struct stream_retention retention_text_parse_line(const struct texts *values, bool *is_ambiguous);
 /* Writes those values exactly, separated by a space: "7d 100G". */
 void retention_text_format(struct stream_retention retention, char out[RETENTION_TEXT_SIZE]);
-bool retention_text_is_limit(const char *text); /* a size or a time */
 
 #endif

@@ -11,9 +11,9 @@ static bool read_count(const char *text, uint64_t *out)
 	return text[strspn(text, "0123456789")] == '\0' && options_size(text, out) == OK && *out <= INT64_MAX;
 }
 
-bool stream_offset_lacks_unit(const char *text)
+static bool lacks_unit(const char *text)
 {
-	return *text == '-' && text[strspn(text, "-.0123456789")] == '\0' && strpbrk(text, "123456789");
+	return *text == '-' && text[strspn(text, "-.0123456789")] == '\0' && strpbrk(text, "0123456789");
 }
 
 static enum position_verdict read_date(const char *text, enum position_use use, struct given_position *out)
@@ -48,6 +48,8 @@ enum position_verdict stream_offset_read(const char *text, enum position_use use
 		out->origin = (struct origin){ORIGIN_LAST, number};
 	else if (read_count(text, &number))
 		out->origin = (struct origin){ORIGIN_RECORD, number};
+	else if (lacks_unit(text))
+		return POSITION_LACKS_UNIT;
 	else if (*text == '-' && options_duration(text + 1, &age) == OK && age != MSEC_NEVER)
 		out->origin = (struct origin){ORIGIN_AGE, (uint64_t)age};
 	else
@@ -63,6 +65,11 @@ struct given_position stream_offset_parse(const char *option, const char *text, 
 	if (verdict == POSITION_MALFORMED)
 		usage_error("%s: '%s' is not %s, an offset, " STREAM_OFFSET_TIMES, option, text,
 			use == POSITION_START ? "begin, end, end-N" : "end");
+	if (verdict == POSITION_LACKS_UNIT && use == POSITION_START)
+		usage_error("%s: '%s' has no unit; write %ss for seconds, %sd for days, or end%s for records", option, text,
+			text, text, text);
+	if (verdict == POSITION_LACKS_UNIT)
+		usage_error("%s: '%s' has no unit; write %ss for seconds, or %sd for days", option, text, text, text);
 	if (verdict == POSITION_NO_SUCH_DAY)
 		usage_error("%s: '%s' does not exist, because that month has fewer days", option, text);
 	if (verdict == POSITION_IN_FUTURE)
@@ -71,11 +78,6 @@ struct given_position stream_offset_parse(const char *option, const char *text, 
 		warn("%s: the clocks changed around the local time '%s', so its %s reading applies; "
 		     "append an offset such as +01:00",
 			option, text, use == POSITION_START ? "earlier" : "later");
-	if (stream_offset_lacks_unit(text) && use == POSITION_START)
-		warn("%s: '%s' counts seconds, not records; write %ss for seconds, or end%s for records", option, text, text,
-			text);
-	else if (stream_offset_lacks_unit(text))
-		warn("%s: '%s' counts seconds, not records; write %ss", option, text, text);
 	return position;
 }
 

@@ -28,14 +28,14 @@ enum position_verdict {
 	POSITION_AMBIGUOUS,
 	POSITION_IN_FUTURE,
 	POSITION_NO_SUCH_DAY,
+	POSITION_LACKS_UNIT, /* such as -5, which could count records or days */
 	POSITION_MALFORMED
 }; /* the first two set *out */
 
 enum position_verdict stream_offset_read(const char *text, enum position_use use, msec wall, struct given_position *out);
-/* Exits with status 64 if it is invalid, and warns if it is ambiguous or lacks a unit. Messages name `option`. */
+/* Exits with status 64 if it is invalid, and warns if it is ambiguous. Messages name `option`. */
 struct given_position stream_offset_parse(const char *option, const char *text, enum position_use use, msec wall);
 /* The origin for a request that is sent at `wall`. An age grows meanwhile, so that it keeps naming the same time. */
 struct origin stream_offset_at(struct given_position position, msec wall);
-bool stream_offset_lacks_unit(const char *text); /* such as -5, which counts seconds but looks like a count of records */
 
 #endif

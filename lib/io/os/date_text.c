@@ -1,11 +1,13 @@
 /* date_text.c - see date_text.h. */
 #include "io/os/date_text.h"
 
+#include <string.h>
 #include <time.h>
 
 #include "core/base/text.h"
 
 #define SECONDS_MAX UINT64_C(253402300799) /* the end of the year 9999 */
+#define YEAR_DIGITS 4 /* strptime would read 27 as a year of the first century */
 #define DAY 86400 /* seconds */
 
 /* Returns msec. A point without digits stays in *rest. */
@@ -110,7 +112,7 @@ enum date_verdict date_text_parse(const char *text, struct date_readings *out)
 
 	if (*text == '@')
 		return parse_seconds(bytes_of_text(text + 1), out) ? DATE_VALID : DATE_MALFORMED;
-	const char *rest = strptime(text, "%Y-%m-%d", &parts);
+	const char *rest = strspn(text, TEXT_DIGITS) == YEAR_DIGITS ? strptime(text, "%Y-%m-%d", &parts) : NULL;
 
 	if (rest && !has_day(&parts))
 		return DATE_NO_SUCH_DAY;

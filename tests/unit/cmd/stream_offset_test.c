@@ -63,13 +63,17 @@ static void other_texts_are_refused(void **state)
 	static const char *const malformed[] = {"", "@", "@-1", "@1.", "@1x", "@1769860800000", "-inf", "12:00", "2026-01-31T",
 		"2026-01-31T12", "2026-01-31-12:00", "2026-01-31T12:00.5", "2026-01-31T12:00:", "2026-01-31T12:00+1",
 		"2026-01-31T12:00+24:00", "2026-01-31T12:00+01:", "2026-01-31T12:00+01:60", "2026-01-31T12:00Z+01", "begin",
-		"end-1", "2025-13-01", "2025-01-32", "2025-01-00", "2025-01-01T24:00", "2025-01-01T12:00:61"};
+		"end-1", "2025-13-01", "2025-01-32", "2025-01-00", "2025-01-01T24:00", "2025-01-01T12:00:61", "27-01-04",
+		"025-01-04", " 2025-01-04"};
+	static const char *const bare[] = {"-2", "-0", "-1.5"};
 	struct given_position position;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof malformed / sizeof *malformed; i++)
 		if (stream_offset_read(malformed[i], POSITION_END, NOW, &position) != POSITION_MALFORMED)
 			fail_msg("'%s' is accepted", malformed[i]);
+	for (size_t i = 0; i < sizeof bare / sizeof *bare; i++)
+		assert_int_equal(stream_offset_read(bare[i], POSITION_START, NOW, &position), POSITION_LACKS_UNIT);
 	assert_int_equal(stream_offset_read("2026-01-31T13:00:00.001Z", POSITION_END, NOW, &position), POSITION_IN_FUTURE);
 }
 

@@ -69,6 +69,8 @@ static void end_input(struct publication *self, int status)
 {
 	self->has_ended = true;
 	self->input_status = status;
+	if (status == EXIT_YES && !self->intake.is_cut)
+		forwarder_complete_input(&self->forwarder);
 	intake_close(&self->intake);
 }
 
@@ -305,10 +307,6 @@ static void turn(struct publication *self, msec now)
 	collector_turn(&self->collector, now, self->forwarder.synced);
 	if (!self->has_ended)
 		read_input(self, now);
-	/* A member of 0.4 would put DECLARE into the log without a check of the gate. */
-	if (appender->undeclared != RECORD_FORM_UNKNOWN && appender->phase != APPENDER_STARTING &&
-		!remote_member_has(self->remote, SKILL_ABOUT))
-		appender->undeclared = RECORD_FORM_UNKNOWN;
 	while (appender_next(appender, now, &request) && (ticket = remote_send(self->remote, &request)) != 0)
 		appender_sent(appender, now, ticket);
 	print_hold(self, now);
@@ -352,11 +350,8 @@ static bool is_over(struct publication *self, msec now)
 		(void)remote_outcome(self->remote, ERROR_OLDER_MEMBER);
 	if (fault != FORWARDER_OK)
 		return true;
-	if (!expects_input(self) && forwarder_is_done(&self->forwarder)) {
-		if (self->input_status == EXIT_YES)
-			appender_end_input(&self->forwarder.appender);
+	if (!expects_input(self) && forwarder_is_done(&self->forwarder))
 		return self->signal != 0 || now >= self->stop_at || appender_finish(&self->forwarder.appender, now);
-	}
 	if (is_destroyed(self)) {
 		report("destroyed", NULL, "stream '%s' was destroyed", self->stream);
 		return true;
@@ -406,10 +401,27 @@ static void on_journal_notice(const struct journal_notice *notice)
 		messages_on_journal(notice);
 }
 
+/* A publisher that was restarted during an outage finds its predecessor still waiting for the stream. */
+static struct journal_found await_journal(struct publication *self)
+{
+	struct spool_wait wait = spool_wait_new(self->settings, remote_now(self->remote));
+	struct journal_found found;
+
+	while (!spool_try_journal(self->settings, remote_runtime(self->remote), self->stream, &self->files, &found)) {
+		msec now = runtime_now_after_wait(remote_runtime(self->remote));
+
+		if (!spool_wait_continues(&wait, now) || !remote_wait(self->remote, false, now + SPOOL_RETRY_AFTER) ||
+			self->signal != 0)
+			spool_refuse_in_use(self->settings);
+	}
+	return found;
+}
+
 static void open_forwarder(struct publication *self, msec now)
 {
 	const struct produce_settings *settings = self->settings;
-	struct forwarder_options options = {.rate = settings->rate,
+	struct forwarder_options options = {.form = settings->form,
+		.rate = settings->rate,
 		.resends = settings->resend,
 		.skips_long = settings->on_long == LONG_SKIP};
 	char host[ENTRY_HOST_MAX + 1];
@@ -423,8 +435,7 @@ static void open_forwarder(struct publication *self, msec now)
 		options.number_field = bytes_of_text(settings->number_by);
 	}
 	if (settings->data) {
-		struct journal_found found = spool_open_journal(settings, remote_runtime(self->remote), self->stream,
-			&self->files);
+		struct journal_found found = await_journal(self);
 
 		now = runtime_now_after_wait(remote_runtime(self->remote));
 		options.first_run = self->first_run = journal_label_read_counter(&self->files.label, COUNTER_FIRST_RUN)
@@ -441,10 +452,6 @@ static void open_forwarder(struct publication *self, msec now)
 		options.spool = &self->spool;
 	}
 	forwarder_init(&self->forwarder, now, &options);
-	if (!settings->data && (settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
-		self->forwarder.appender.undeclared = settings->form;
-	else if (settings->form == RECORD_FORM_RAW)
-		warn("a spool does not pass -F raw on to the stream; its consumers need -F raw, and cannot verify a copy");
 	if (settings->data) {
 		disk_wait_begin(settings->data, warn);
 		journal_sync(self->files.journal);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -21,14 +22,42 @@
 
 #define CACHE_BYTES (4u << 20)      /* bytes of records that stay in memory as a cache */
 #define NEEDED_BYTES (32u << 20)    /* with --keep: bytes on disk that a slow consumer may lag before the input waits */
+#define PUBLISHER_WAIT 60000 /* msec; twice as long as a publisher without input waits for its stream */
+#define IN_USE "another process uses '%s' for this stream"
 
-_Noreturn static void refuse(const char *directory, enum store_trouble trouble)
+struct spool_wait spool_wait_new(const struct produce_settings *settings, msec now)
 {
+	const struct common *common = &settings->common;
+	msec wait = msec_min(common->has_wait ? common->wait : PUBLISHER_WAIT,
+		common->timeout > 0 ? common->timeout : MSEC_NEVER);
+
+	return (struct spool_wait){settings, .until = settings->replicated ? msec_after(now, wait) : now};
+}
+
+bool spool_wait_continues(struct spool_wait *wait, msec now)
+{
+	if (now >= wait->until)
+		return false;
+	if (!wait->has_warned)
+		warn(IN_USE "; waiting for it to exit", wait->settings->data);
+	wait->has_warned = true;
+	return true;
+}
+
+void spool_refuse_in_use(const struct produce_settings *settings)
+{
+	fail(EXIT_CONFIG, "in-use", NULL, IN_USE "%s", settings->data,
+		settings->replicated ? ", so no input was read; --enqueue adds records meanwhile, and -w sets the wait" : "");
+}
+
+_Noreturn static void refuse(const struct produce_settings *settings, enum store_trouble trouble)
+{
+	const char *directory = settings->data;
 	int reason = errno;
 
 	switch (trouble) {
 	case STORE_IN_USE:
-		fail(EXIT_CONFIG, "in-use", NULL, "another process uses '%s' for this stream", directory);
+		spool_refuse_in_use(settings);
 	case STORE_NEWER:
 		fail(EXIT_CONFIG, "newer", NULL, "the data in '%s' was written by a newer version; upgrade this program",
 			directory);
@@ -82,22 +111,36 @@ void spool_create_identity(const struct produce_settings *settings, const struct
 	memory_wipe(&pair, sizeof pair);
 }
 
+/* Leaves the cause of a failure in errno. */
+static enum store_trouble lock_identity(const char *directory, const char *path, struct keypair *own, int *lock)
+{
+	disk_wait_begin(directory, warn);
+	int error = directory_make(directory);
+
+	if (error == 0 && !key_file_keep(path, own, lock))
+		error = errno == EWOULDBLOCK ? EBUSY : errno;
+	disk_wait_end();
+	return error == 0 ? STORE_NO_TROUBLE : store_trouble_of(error);
+}
+
 const struct keypair *spool_identity(const struct produce_settings *settings, const char *stream, struct keypair *own,
 	int *lock)
 {
 	struct id id = spool_label(settings, stream).journal;
 	char path[STORE_PATH_MAX];
-	int error;
+	struct spool_wait wait = spool_wait_new(settings, 0);
+	enum store_trouble trouble;
 
 	*lock = -1;
 	if (!settings->data || settings->common.identity_path)
 		return NULL;
 	key_path(settings, &id, path);
-	disk_wait_begin(settings->data, warn);
-	error = directory_make(settings->data);
-	if (error != 0 || !key_file_keep(path, own, lock))
-		refuse(settings->data, store_trouble_of(error != 0 ? error : errno == EWOULDBLOCK ? EBUSY : errno));
-	disk_wait_end();
+	for (msec waited = 0; (trouble = lock_identity(settings->data, path, own, lock)) == STORE_IN_USE &&
+		spool_wait_continues(&wait, waited);
+		waited += SPOOL_RETRY_AFTER)
+		(void)poll(NULL, 0, SPOOL_RETRY_AFTER);
+	if (trouble != STORE_NO_TROUBLE)
+		refuse(settings, trouble);
 	return own;
 }
 
@@ -164,8 +207,8 @@ void spool_warn_of_counter(const struct journal_label *label, enum counter_file 
 		label->directory, id, spool_counter_name(file));
 }
 
-struct journal_found spool_open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
-	struct journal_spool *files)
+bool spool_try_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
+	struct journal_spool *files, struct journal_found *out)
 {
 	disk_wait_begin(settings->data, warn);
 	struct journal_options options = {.directory = settings->data,
@@ -183,8 +226,12 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 	check_kind(settings, &options.stream);
 	options.replaces_retention |= settings->resend; /* a journal that has lost its offsets retains everything */
 	enum store_trouble trouble = journal_open(&options, &journal, &found);
+	if (trouble == STORE_IN_USE) {
+		disk_wait_end();
+		return false;
+	}
 	if (trouble != STORE_NO_TROUBLE)
-		refuse(settings->data, trouble);
+		refuse(settings, trouble);
 	if (!persisted_offsets_are_valid(found.offsets) && !forwarder_state_decode(found.offsets, &state))
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
@@ -206,7 +253,8 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 			spool_warn_of_counter(&label, file);
 	files->forms = journal_forms_open(journal, label, &found);
 	disk_wait_end();
-	return found;
+	*out = found;
+	return true;
 }
 
 struct spool spool_open(struct runtime *runtime, const char *stream, struct producer_options options, struct messages *messages,
@@ -227,8 +275,10 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 	options.keep = settings->keep > SIZE_MAX ? SIZE_MAX : (size_t)settings->keep;
 	options.forms = (struct form_span){settings->form, .end = UINT64_MAX};
 	if (settings->data) {
-		struct journal_found found = spool_open_journal(settings, runtime, stream, files);
+		struct journal_found found;
 
+		if (!spool_try_journal(settings, runtime, stream, files, &found))
+			spool_refuse_in_use(settings);
 		for (; past.runs < found.runs; past.runs++)
 			run[past.runs] = (struct stream_run){found.run[past.runs].number, found.run[past.runs].first};
 		past.first = found.first;

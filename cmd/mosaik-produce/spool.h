@@ -10,6 +10,19 @@
 #include "disk/journal/journal_spool.h"
 #include "client/publish/spool.h"
 
+#define SPOOL_RETRY_AFTER 100 /* msec between attempts to open a directory that is in use */
+
+/* The wait for a directory that is in use: -w or a minute for a publisher, and none for other producers. */
+struct spool_wait {
+	const struct produce_settings *settings;
+	msec until;
+	bool has_warned;
+};
+
+struct spool_wait spool_wait_new(const struct produce_settings *settings, msec now);
+bool spool_wait_continues(struct spool_wait *wait, msec now); /* warns the first time that it returns true */
+_Noreturn void spool_refuse_in_use(const struct produce_settings *settings);
+
 /* Identifies a stream and its network in a data directory. The name must have passed options_id. */
 struct journal_label spool_label(const struct produce_settings *settings, const char *stream);
 void spool_warn_of_counter(const struct journal_label *label, enum counter_file file); /* it was damaged */
@@ -22,9 +35,9 @@ void spool_create_identity(const struct produce_settings *settings, const struct
  * *lock: a descriptor that locks the key, or -1. */
 const struct keypair *spool_identity(const struct produce_settings *settings, const char *stream, struct keypair *own,
 	int *lock);
-/* Opens the journal and the inbox of --data, or exits. */
-struct journal_found spool_open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
-	struct journal_spool *files);
+/* Opens the journal and the inbox of --data, or exits. Returns false if another process has held them for a second. */
+bool spool_try_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
+	struct journal_spool *files, struct journal_found *out);
 /* Opens the data of messages->settings, if any, or exits. Creates the producer. The result borrows `messages` and `files`. */
 struct spool spool_open(struct runtime *runtime, const char *stream, struct producer_options options, struct messages *messages,
 	struct journal_spool *files);

@@ -69,27 +69,6 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	eventually advises_line 3
 }
 
-@test "a trim by an age without a unit can be interrupted, and spares the records that arrive during its pause" {
-	replicated
-	seq 10 | publish
-	run -0 mosaik-stream trim s -- -3600
-	[[ $output == *warning*'counts seconds'*'0 of 10 records will be deleted' ]]
-	[ "$(mosaik-stream trim s -- -1h30m 2>&1)" = '' ]
-	mosaik-stream keep s 2w
-	start_trim() {
-		background mosaik-stream trim s "${@:2}" -- -0.001 2>"$1"
-		eventually grep -q '10 of 10 records.*Ctrl-C' "$1"
-	}
-	start_trim interrupted.err
-	kill "$pid"
-	status_of "$pid"
-	[ "$(mosaik-stream info s -o records)" = 10 ]
-	start_trim completed.err -W "$(scaled 5)"
-	publish -m later
-	status_of "$pid"
-	[ "$exit_status $(mosaik-consume --from begin --to end s)" = '0 later' ]
-}
-
 @test "lock explains the options of flock" {
 	advises --try group lock -n backup -- nice touch ran
 	advises --try group lock -n backup ./job
@@ -341,6 +320,54 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$(mosaik-consume --from 2 --to 3 s 2>&1)" = cd ]
 	[ "$(mosaik-consume --from 1 --to 3 s 2>said)" = abcd ]
 	grep -q 'joined with other data' said
+}
+
+@test "a publisher's spool passes on a raw input, also after an outage" {
+	head -c 5000000 /dev/urandom >photo
+	run -69 mosaik-produce --replicated --data spool -w 0 -F raw s <photo
+	replicated
+	publish --data spool </dev/null
+	mosaik-consume --strict --from begin --to end s >copy 2>said
+	cmp photo copy
+	[ ! -s said ]
+	local next
+	next=$(mosaik-stream info s -o next)
+	publish --data spool -F raw <photo
+	mosaik-consume --strict --from "$next" --to end s >copy 2>said
+	cmp photo copy
+	[ ! -s said ]
+}
+
+@test "a publisher keeps enqueued raw inputs apart from each other, and from lines" {
+	replicated
+	mosaik-produce --data spool --enqueue -m first s
+	for text in ab cd; do printf $text | mosaik-produce --data spool --enqueue -F raw s; done
+	publish --data spool </dev/null
+	[ "$(mosaik-consume --strict --from 2 --to end s 2>&1)" = cd ]
+	run -65 mosaik-consume --strict --from 1 --to end s
+	printf ef | mosaik-produce --data spool --enqueue -F raw s
+	seq 2 | mosaik-produce --data spool --enqueue s
+	publish --data spool </dev/null
+	run --separate-stderr mosaik-consume --from begin --to end s
+	[ "$output" = $'first\nabcdef1\n2' ]
+}
+
+@test "a raw input that a signal has cut is not complete in a replicated stream" {
+	replicated
+	mkfifo input
+	for spool in '' spool; do
+		local next
+		next=$(mosaik-stream info s -o next)
+		exec 8<>input
+		printf half >&8
+		ready mosaik-produce --replicated ${spool:+--data "$spool"} -w "$(scaled 60)" -F raw s <input
+		eventually eval '[ "$(mosaik-stream info s -o next)" -gt "$next" ]'
+		kill "$pid"
+		status_of "$pid"
+		exec 8>&-
+		[ -z "$spool" ] || publish --data "$spool" </dev/null
+		run -65 mosaik-consume --strict --from "$next" --to end s
+	done
 }
 
 @test "a stopped publisher warns of a part of a raw input, and sends no part of a whole one" {

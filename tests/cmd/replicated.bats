@@ -420,3 +420,25 @@ open_publisher() { # [OPTION...]
 	mosaik-consume orders --as prefetching --count 60 | cmp - records
 	read_all | cmp - records
 }
+
+@test "a publisher waits for a spool that its predecessor still uses" {
+	background mosaik-produce --replicated --data spool -w inf -m before orders 2>first.err
+	local first=$pid
+	eventually grep -q 'they wait in the spool' first.err
+	run -78 mosaik-produce --replicated --data spool -w 0 -m refused orders
+	[[ $output == *'error[in-use]'*'no input was read'* ]]
+	background mosaik-produce --replicated --data spool -m stopped orders 2>stopped.err
+	eventually grep -q 'waiting for it to exit' stopped.err
+	kill "$pid"
+	status_of "$pid"
+	[ "$exit_status" = 78 ]
+	background mosaik-produce --replicated --data spool -w inf orders < <(echo after) 2>second.err
+	local second=$pid
+	eventually grep -q 'waiting for it to exit' second.err
+	replica 1 --expect 1
+	for publisher in "$first" "$second"; do
+		status_of "$publisher"
+		[ "$exit_status" = 0 ]
+	done
+	prints "before after" read_all --from begin
+}

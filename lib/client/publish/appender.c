@@ -9,6 +9,8 @@
  */
 #include "client/publish/appender.h"
 
+#include <string.h>
+
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "streams/replica/stream_query.h"
@@ -185,6 +187,12 @@ void appender_add(struct appender *appender, msec now, const struct id *publishe
 		confirm_marked(appender);
 }
 
+void appender_declare(struct appender *appender, struct form_declaration declaration)
+{
+	ASSERT(list_is_empty(&appender->batches) && appender->declarations < APPENDER_DECLARATIONS_MAX);
+	appender->declaration[appender->declarations++] = declaration;
+}
+
 /* ---- requests ---- */
 
 static bool needs_info(const struct appender *appender)
@@ -194,15 +202,14 @@ static bool needs_info(const struct appender *appender)
 
 static bool is_declaring(const struct appender *appender)
 {
-	return appender->undeclared == RECORD_FORM_END ||
-		(appender->undeclared != RECORD_FORM_UNKNOWN && appender->phase == APPENDER_SENDING && !needs_info(appender));
+	return appender->declarations > 0 && appender->phase == APPENDER_SENDING && appender->check == APPENDER_CHECKED &&
+		!appender->is_held && appender->in_flight == 0;
 }
 
 /* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits to be the first. */
 static bool may_send_batch(const struct appender *appender)
 {
-	if (needs_info(appender) || appender->is_held || appender->declare_ticket != 0 ||
-		appender->unsent == &appender->batches)
+	if (needs_info(appender) || appender->is_held || appender->declarations > 0 || appender->unsent == &appender->batches)
 		return false;
 	if (appender->unsent == appender->batches.next)
 		return true;
@@ -278,12 +285,10 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 		(appender->in_flight > 0 && now - appender->heard_at > SILENCE_MAX))
 		return false;
 	buffer_clear(&appender->request);
-	if (is_declaring(appender) &&
-		(appender->undeclared == RECORD_FORM_END ? appender->in_flight == 0 : may_send_batch(appender))) {
-		struct id publisher = appender->undeclared == RECORD_FORM_END ? appender->last_publisher
-									      : pending_of(appender->unsent)->publisher;
+	if (is_declaring(appender)) {
+		const struct form_declaration *next = &appender->declaration[0];
 
-		stream_command_encode(&(struct stream_command){STREAM_DECLARE, publisher, .version = appender->undeclared},
+		stream_command_encode(&(struct stream_command){STREAM_DECLARE, next->publisher, .version = next->form},
 			&appender->request);
 		*out = (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true};
 	} else if (needs_info(appender) && appender->in_flight == 0) {
@@ -308,8 +313,6 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 
 void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 {
-	if (appender->in_flight++ == 0)
-		appender->heard_at = now;
 	if (is_declaring(appender)) {
 		appender->declare_ticket = ticket;
 	} else if (needs_info(appender)) {
@@ -319,6 +322,8 @@ void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 		appender->unsent = appender->unsent->next;
 		appender->linger_until = now + LINGER;
 	}
+	if (appender->in_flight++ == 0)
+		appender->heard_at = now;
 }
 
 /* ---- results ---- */
@@ -393,7 +398,8 @@ static bool on_info(struct appender *appender, struct bytes answer)
 	}
 	if (info.runs == 0)
 		return false;
-	appender->check_until = 0;
+	if (appender->declarations == 0)
+		appender->check_until = 0;
 	if (hold_for_restore(appender, &info))
 		return false;
 	struct stream_run run = info.run[info.runs - 1];
@@ -528,8 +534,9 @@ static bool on_result(struct appender *appender, const struct client_fact *fact)
 		appender->declare_ticket = 0;
 		if (is_refusal(fact->reason))
 			return false;
-		appender->declared = appender->undeclared;
-		appender->undeclared = RECORD_FORM_UNKNOWN; /* the records do not depend on it, so a closed gate is no error */
+		/* The records do not depend on it, so a closed gate is no error. */
+		memmove(appender->declaration, appender->declaration + 1,
+			--appender->declarations * sizeof appender->declaration[0]);
 		return true;
 	}
 	if (fact->ticket == appender->info_ticket)
@@ -574,16 +581,11 @@ bool appender_on_fact(struct appender *appender, msec now, const struct client_f
 	return is_refusal(fact->reason) && now - msec_max(appender->progress_at, appender->moved_at) >= MOVE_AFTER;
 }
 
-void appender_end_input(struct appender *appender)
-{
-	if (appender->declared == RECORD_FORM_RAW)
-		appender->declared = appender->undeclared = RECORD_FORM_END;
-}
-
 bool appender_finish(struct appender *appender, msec now)
 {
-	if (appender->check_until == 0 && appender->confirmed > 0 && appender->in_flight == 0 &&
-		(now - appender->heard_at > CHECK_AFTER || appender->undeclared == RECORD_FORM_END)) {
+	bool is_stale = appender->confirmed > 0 && appender->in_flight == 0 && now - appender->heard_at > CHECK_AFTER;
+
+	if (appender->check_until == 0 && (is_stale || appender->declarations > 0)) {
 		appender->check_until = now + CHECK_WITHIN;
 		appender->retry_at = now + 1; /* the request needs a turn */
 	}

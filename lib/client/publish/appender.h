@@ -22,6 +22,8 @@
 #include "node/node.h"
 #include "streams/replica/stream_command.h"
 
+#define APPENDER_DECLARATIONS_MAX 3 /* one input is complete, it is closed, and the next one starts */
+
 enum appender_phase {
 	APPENDER_STARTING,
 	APPENDER_SENDING,
@@ -45,6 +47,12 @@ struct stream_position {
 	uint64_t run, offset;
 };
 
+/* See STREAM_DECLARE. */
+struct form_declaration {
+	struct id publisher;
+	enum record_form form;
+};
+
 /*
  * The owner may read the fields, and set `is_held` and `batching`. Before the first request, it may set `awaits_restore`,
  * and set `position` and `first_run` to those of an earlier process. The struct must not be moved.
@@ -54,8 +62,6 @@ struct appender {
 	enum appender_check check; /* batches are sent only with APPENDER_CHECKED */
 	enum appender_batching batching;
 	bool awaits_restore;
-	enum record_form undeclared; /* the owner may set it; it is declared before the next batch, and then cleared */
-	enum record_form declared; /* the last form that was declared */
 	bool is_held; /* no batch is sent */
 	bool is_full; /* the last result was a refusal for lack of disk space */
 	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
@@ -74,6 +80,8 @@ struct appender {
 	struct bytes number_field; /* every record must have passed numbering_check */
 	uint64_t skipped; /* confirmed records that were certainly not stored by this appender */
 
+	struct form_declaration declaration[APPENDER_DECLARATIONS_MAX]; /* unconfirmed, in order; they precede the batches */
+	size_t declarations;
 	struct list batches; /* unconfirmed, in order */
 	struct list *unsent; /* the next one to send; &batches: none */
 	size_t cost; /* of the batches, in bytes */
@@ -102,16 +110,17 @@ bool appender_is_done(const struct appender *appender); /* it has reached the st
  */
 void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
 	const struct stream_position *sent_after);
+/* Queues a declaration, which is sent before any later batch. Every batch must be confirmed. */
+void appender_declare(struct appender *appender, struct form_declaration declaration);
 
 /* Returns whether a request is due; it is borrowed until the next call. Call appender_sent if the client takes it. */
 bool appender_next(struct appender *appender, msec now, struct client_request *out);
 void appender_sent(struct appender *appender, msec now, uint64_t ticket);
 /* For the facts of the group client. Returns true if the client should try another member. */
 bool appender_on_fact(struct appender *appender, msec now, const struct client_fact *fact);
-void appender_end_input(struct appender *appender); /* before appender_finish, which then declares a raw input complete */
 /*
  * Call it when the input has ended and is confirmed, until it returns true. After an idle time, it first checks for a new run,
- * which may count as a loss. An unreachable stream delays it by at most 5 seconds.
+ * which may count as a loss. It also waits for the declarations. An unreachable stream delays it by at most 5 seconds.
  */
 bool appender_finish(struct appender *appender, msec now);
 msec appender_deadline(const struct appender *appender, msec now);

@@ -4,6 +4,7 @@
  *      F1  A spooled record has the same publisher and number at every start.
  *      F2  Nothing is sent until the spool has synced that it is sending.
  *      F3  Only synced records are sent, and only confirmed ones are deleted.
+ *      F4  A raw or whole input is declared after all earlier records are confirmed, so the stream's range has only its records.
  */
 #include "client/publish/forwarder.h"
 
@@ -16,6 +17,92 @@
 #define FIELDS 7
 #define MAINTAIN_EVERY 500 /* msec */
 #define MAINTAIN_SOON 50 /* msec, while the input waits for a deletion */
+
+/* ---- inputs ---- */
+
+/* F1: returns the publisher of a record, and lowers *end to where another one begins. */
+static struct id publisher_at(const struct forwarder *forwarder, uint64_t offset, uint64_t *end)
+{
+	const struct past *past = &forwarder->options.past;
+	size_t later = past->runs;
+	uint8_t number[8];
+
+	if (forwarder->options.spool == NULL)
+		return forwarder->options.random;
+	while (later > 0 && past->run[later - 1].first > offset)
+		*end = u64_min(*end, past->run[--later].first);
+	bytes_put_be64(number, later > 0 ? past->run[later - 1].number : 0);
+	return id_derive(&forwarder->inherited.spool, bytes_of(number, sizeof number));
+}
+
+static struct form_span known_forms(const struct forwarder *forwarder)
+{
+	if (forwarder->options.spool != NULL)
+		return spool_state(forwarder->options.spool).forms;
+	return (struct form_span){forwarder->options.form, .end = UINT64_MAX, .done = forwarder->input_end};
+}
+
+/* Returns the input of a record. Its `end` is the next offset at which another input may start. */
+static struct forwarded_input input_at(const struct forwarder *forwarder, uint64_t offset)
+{
+	struct form_span span = known_forms(forwarder);
+	enum record_form form = record_form_at(span, offset, offset + 1);
+	struct forwarded_input input = {.end = record_form_boundary(span, offset)};
+
+	if (form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE)
+		input.form = form;
+	if (form == RECORD_FORM_RAW && span.start > offset)
+		input.end = u64_min(input.end, span.start);
+	input.publisher = publisher_at(forwarder, offset, &input.end);
+	return input;
+}
+
+/* Whether the next record needs a declaration. What follows a gap in a raw input must not pass as its continuation. */
+static bool starts_input(const struct forwarder *forwarder)
+{
+	const struct forwarded_input *last = &forwarder->last_input, next = input_at(forwarder, forwarder->queued);
+
+	if (next.form != last->form)
+		return true;
+	if (next.form == RECORD_FORM_RAW &&
+		(forwarder->queued == known_forms(forwarder).start || forwarder->queued != last->end))
+		return true;
+	return next.form != RECORD_FORM_UNKNOWN && !id_equal(&next.publisher, &last->publisher);
+}
+
+/* F4 */
+static bool awaits_last_input(const struct forwarder *forwarder)
+{
+	return !list_is_empty(&forwarder->appender.batches) && starts_input(forwarder);
+}
+
+/*
+ * Call it before the records from forwarder->queued up to input.end are queued. The stream ends an input only when another
+ * publisher declares or appends. Enqueued inputs share one publisher, so an unused id separates them.
+ */
+static void enter_input(struct forwarder *forwarder, struct forwarded_input input)
+{
+	const struct forwarded_input *last = &forwarder->last_input;
+
+	if (starts_input(forwarder)) {
+		if (last->form != RECORD_FORM_UNKNOWN && id_equal(&last->publisher, &input.publisher))
+			appender_declare(&forwarder->appender, (struct form_declaration){.form = last->form});
+		if (input.form != RECORD_FORM_UNKNOWN)
+			appender_declare(&forwarder->appender, (struct form_declaration){input.publisher, input.form});
+	}
+	forwarder->last_input = input;
+}
+
+static void declare_end(struct forwarder *forwarder)
+{
+	struct forwarded_input *last = &forwarder->last_input;
+
+	if (last->form != RECORD_FORM_RAW || last->is_complete || last->end != known_forms(forwarder).done ||
+		!appender_is_done(&forwarder->appender))
+		return;
+	appender_declare(&forwarder->appender, (struct form_declaration){last->publisher, RECORD_FORM_END});
+	last->is_complete = true;
+}
 
 /* ---- the stored state ---- */
 
@@ -110,6 +197,10 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 										     : u64_min(inherited->sent_end, past->next);
 	forwarder->queued = u64_max(past->first, u64_min(inherited->confirmed, past->next));
 	forwarder->synced = past->next;
+	if (forwarder->queued > 0) {
+		forwarder->last_input = input_at(forwarder, forwarder->queued - 1);
+		forwarder->last_input.end = forwarder->queued;
+	}
 	forwarder->appender.is_held = true;
 	forwarder->appender.awaits_restore = true;
 	forwarder->appender.first_run = options->first_run;
@@ -123,19 +214,6 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 }
 
 /* ---- from the journal to the appender ---- */
-
-/* F1: returns the publisher of the next record, and lowers *end to where another one begins. */
-static struct id next_publisher(const struct forwarder *forwarder, uint64_t *end)
-{
-	const struct past *past = &forwarder->options.past;
-	size_t later = past->runs;
-	uint8_t number[8];
-
-	while (later > 0 && past->run[later - 1].first > forwarder->queued)
-		*end = u64_min(*end, past->run[--later].first);
-	bytes_put_be64(number, later > 0 ? past->run[later - 1].number : 0);
-	return id_derive(&forwarder->inherited.spool, bytes_of(number, sizeof number));
-}
 
 /* Returns the offset of the first record that the stream would refuse, or the end of the batch. */
 static uint64_t first_too_long(struct stream_batch batch)
@@ -151,14 +229,16 @@ static uint64_t first_too_long(struct stream_batch batch)
 /* Queues the records of *rest before `limit`, and removes them from it. *rest starts at forwarder->queued. */
 static void queue_records(struct forwarder *forwarder, msec now, struct stream_batch *rest, uint64_t limit)
 {
-	while (forwarder->queued < limit && forwarder->fault == FORWARDER_OK) {
+	while (forwarder->queued < limit && forwarder->fault == FORWARDER_OK && !awaits_last_input(forwarder)) {
 		bool was_sent = forwarder->queued < forwarder->inherited.sent_end;
 		uint64_t end = u64_min(was_sent ? u64_min(limit, forwarder->inherited.sent_end) : limit, first_too_long(*rest));
-		struct id publisher = next_publisher(forwarder, &end);
+		struct forwarded_input input = input_at(forwarder, forwarder->queued);
 		struct stream_batch piece = *rest;
 
+		input.end = end = u64_min(end, input.end);
 		if (stream_batch_clip(&piece, (struct range){forwarder->queued, end})) {
-			appender_add(&forwarder->appender, now, &publisher, piece,
+			enter_input(forwarder, input);
+			appender_add(&forwarder->appender, now, &input.publisher, piece,
 				was_sent ? &forwarder->inherited.sent_after : NULL);
 		} else if (forwarder->options.skips_long) {
 			forwarder->skipped++;
@@ -191,6 +271,10 @@ static void queue_part(struct forwarder *forwarder, msec now, const struct suppl
 {
 	uint64_t end = part->sequence + part->count;
 
+	if (awaits_last_input(forwarder)) {
+		blob_drop(part->blob); /* it is read again */
+		return;
+	}
 	if (part->blob == NULL) {
 		forwarder->damaged += end - u64_min(forwarder->queued, end);
 		forwarder->options.spool->lost += end - u64_min(forwarder->queued, end);
@@ -210,7 +294,8 @@ static void queue_part(struct forwarder *forwarder, msec now, const struct suppl
 
 static bool wants_records(const struct forwarder *forwarder)
 {
-	return forwarder->fault == FORWARDER_OK && !forwarder->is_reading && appender_has_room(&forwarder->appender);
+	return forwarder->fault == FORWARDER_OK && !forwarder->is_reading && appender_has_room(&forwarder->appender) &&
+		!awaits_last_input(forwarder);
 }
 
 /* F3: a synced batch goes on from memory if it is the next one. Otherwise it is read back later. */
@@ -264,9 +349,27 @@ void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch b
 
 	if (appender_is_named(&forwarder->appender))
 		check_numbers(forwarder, &next);
+	struct forwarded_input input = input_at(forwarder, next.first);
+
+	input.end = next.first + next.count;
+	if (next.count > 0)
+		enter_input(forwarder, input);
 	appender_add(&forwarder->appender, now, &forwarder->options.random, next, NULL);
 	forwarder->queued += next.count;
 	blob_drop(batch.records);
+}
+
+void forwarder_complete_input(struct forwarder *forwarder)
+{
+	struct spool *spool = forwarder->options.spool;
+
+	if (forwarder->options.form != RECORD_FORM_RAW)
+		return;
+	if (spool != NULL)
+		spool->ops->complete(spool->journal);
+	else
+		forwarder->input_end = forwarder->queued;
+	declare_end(forwarder);
 }
 
 /* ---- turns ---- */
@@ -289,6 +392,7 @@ void forwarder_turn(struct forwarder *forwarder, msec now)
 	uint64_t first, count;
 
 	forwarder->input.is_rate_limited = false;
+	declare_end(forwarder);
 	if (spool == NULL)
 		return;
 	if (forwarder->sending_version == 0 && forwarder->appender.phase == APPENDER_SENDING) {

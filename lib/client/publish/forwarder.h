@@ -29,6 +29,7 @@ struct forwarder_options { /* the pointers are borrowed until forwarder_close */
 	struct spool *spool; /* it has a journal and no producer; NULL: none */
 	struct past past; /* of that journal. `offsets` is empty, or can be decoded or adopted */
 	uint64_t first_run; /* of the appender that last used the spool; 0: unknown */
+	enum record_form form; /* of the input */
 	struct rate rate;
 	struct stream_mark mark; /* of a named publisher, which has no spool; the stream's number must not be lower */
 	struct bytes number_field; /* of a named publisher */
@@ -48,6 +49,14 @@ enum forwarder_fault {
 	FORWARDER_UNSUPPORTED
 };
 
+/* The input to which the last queued record belongs. */
+struct forwarded_input {
+	struct id publisher;
+	enum record_form form; /* raw or whole, which the stream is told; otherwise unknown */
+	uint64_t end; /* the number after that record */
+	bool is_complete; /* RECORD_FORM_END was declared */
+};
+
 /* The owner may read the fields. It connects the appender to a group client. The struct must not be moved. */
 struct forwarder {
 	struct forwarder_options options;
@@ -55,6 +64,8 @@ struct forwarder {
 	struct appender appender;
 	struct numbering numbering;
 	struct forwarder_state inherited; /* from the last start */
+	struct forwarded_input last_input;
+	uint64_t input_end; /* without a spool: the number of records, once the input is complete */
 	enum forwarder_fault fault; /* of reading the journal or the numbers */
 	uint64_t queued; /* the number of the next record for the appender */
 	uint64_t synced; /* the offset of the next batch that the journal reports */
@@ -73,6 +84,7 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 uint64_t forwarder_admits(struct forwarder *forwarder, msec now); /* the most records that the next batch may have */
 /* Takes the records. */
 void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch batch);
+void forwarder_complete_input(struct forwarder *forwarder); /* the whole input was written; a raw copy can then be verified */
 void forwarder_turn(struct forwarder *forwarder, msec now);
 msec forwarder_deadline(const struct forwarder *forwarder, msec now);
 bool forwarder_is_done(const struct forwarder *forwarder); /* every record that was written or enqueued is confirmed */

@@ -212,12 +212,12 @@ static void a_raw_input_is_declared_complete_only_at_its_end(void **state)
 {
 	(void)state;
 	for (uint8_t publisher = 1; publisher <= 2; publisher++) {
-		rig.appender.undeclared = RECORD_FORM_RAW;
+		appender_declare(&rig.appender, (struct form_declaration){{{publisher}}, RECORD_FORM_RAW});
 		add(publisher, 0);
 		settle();
 		assert_int_equal(stream_state_forms(&rig.stream).start, publisher - 1);
 		assert_int_not_equal(stream_state_forms(&rig.stream).done, publisher);
-		appender_end_input(&rig.appender);
+		appender_declare(&rig.appender, (struct form_declaration){{{publisher}}, RECORD_FORM_END});
 		assert_false(appender_finish(&rig.appender, rig.now));
 		send_all();
 		answer_one(false, ERROR_NOT_LEADER);

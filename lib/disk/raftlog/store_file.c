@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "core/base/memory.h"
@@ -22,6 +23,7 @@
 
 #define ROOM_MIN (256 * 1024)   /* bytes; a disk with less than this is full */
 #define MAP_FIRST ((size_t)1 << 30)
+#define MAP_SPARE ((size_t)1 << 20)   /* bytes; the owner and the tail are written without growing the map */
 #define SMALL_VALUE_MAX 4096    /* bytes; LMDB frees the copy of a value that needs several pages */
 #define NODE_SIZE 32            /* bytes that a value takes in a page beside its content */
 #define CACHED_MAX (32 * 1024)  /* bytes of small values in one transaction; see renew_environment */
@@ -691,10 +693,23 @@ static int open_environment(MDB_env *env, const char *path)
 	return error;
 }
 
+/* By itself, LMDB would raise a map only to the used size, so the next transaction would find it full. */
+static size_t map_size_for(const char *path)
+{
+	struct stat about;
+	size_t size = MAP_FIRST;
+
+	if (stat(path, &about) != 0)
+		return size;   /* LMDB creates the file, or reports the error */
+	while (size - MAP_SPARE < (uint64_t)about.st_size && size <= SIZE_MAX / 2)
+		size *= 2;
+	return size;
+}
+
 /* Opens the environment in `path`, which is a file. Returns 0, errno or an error of LMDB. */
 static int store_file_open_at(const char *path, struct store_file *out)
 {
-	struct store_file file = {.map_size = MAP_FIRST};
+	struct store_file file = {.map_size = map_size_for(path)};
 	MDB_envinfo info;
 	MDB_stat about;
 	int error = is_library_compatible() ? store_meta_pages_fit(path) : ELIBBAD;

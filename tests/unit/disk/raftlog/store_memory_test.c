@@ -246,6 +246,30 @@ static void pages_are_released_within_a_transaction(void **state)
 	bench_fini(&bench);
 }
 
+static void a_large_file_is_mapped_with_room_to_grow(void **state)
+{
+	const size_t gib = (size_t)1 << 30;
+	struct bench bench;
+	struct store_file file;
+	MDB_envinfo info;
+	char path[256];
+
+	(void)state;
+	fill(&bench);
+	bench_close(&bench);
+	data_path(&bench, path);
+	assert_int_equal(truncate(path, (off_t)gib), 0); /* sparse */
+	assert_int_equal(store_file_open(dirname(path), &file), 0);
+	assert_int_equal(file.map_size, 2 * gib);
+	file.cached = 1;
+	store_file_release_memory(&file); /* opens it again */
+	assert_int_equal(file.cached, 0);
+	assert_int_equal(mdb_env_info(file.env, &info), 0);
+	assert_int_equal(info.me_mapsize, 2 * gib);
+	store_file_close(&file);
+	bench_fini(&bench);
+}
+
 static void an_open_store_is_small_in_a_recycled_heap(void **state)
 {
 	static struct bench bench[STORES];
@@ -409,6 +433,7 @@ static void lists_that_threads_allocate_at_once_are_not_resident(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_large_file_is_mapped_with_room_to_grow),
 		cmocka_unit_test(an_open_store_is_small_in_a_recycled_heap),
 		cmocka_unit_test(a_copy_of_the_file_leaves_no_large_stack),
 		cmocka_unit_test(a_store_at_rest_holds_no_pages),

@@ -246,6 +246,26 @@ memory_has() {
 	eventually eval '! speaks_mdns 1'
 }
 
+@test "a daemon whose mDNS child cannot start after an upgrade asks once for a restart" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	ldd "$MOSAIK_BIN/mosaik-bootstrap" | grep -q libmosaik || skip "needs the shared library"
+	local daemon
+	mkdir -p old/bin old/lib
+	cp "$MOSAIK_BIN/mosaik-bootstrap" old/bin
+	cp -R "$MOSAIK_BIN/../lib/mosaik" old/lib
+	MOSAIK_NETWORK=$(mosaik-key network)
+	ready on 1 6677 old/bin/mosaik-bootstrap --discover mdns >/dev/null 2>log
+	daemon=$pid
+	eventually speaks_mdns 1
+	rm -r old
+	builtin kill -KILL "$(pgrep -P "$daemon" -x mosaik-mdns)"
+	eventually grep -q 'cannot use mDNS: an upgrade has removed .*; restart this program' log
+	kill "$daemon"
+	status_of "$daemon"
+	[ "$(grep -c 'restart this program' log)" = 1 ]
+	run -1 grep 'status 127' log
+}
+
 @test "mDNS finds a host at the last of its many addresses" {
 	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
 	host 2

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <uv.h>
@@ -26,6 +27,8 @@
 #define TICK 1000 /* msec */
 #define STOP_WITHIN 500 /* msec for the child to withdraw our records */
 #define MINUTE 60000
+#define OWN_FILE "/proc/self/exe"
+#define LOADER_FAILED 127 /* the exit status of ld.so */
 
 static const struct backoff restart_backoff = {.min = TICK, .max = MINUTE / 2, .growth_percent = 100};
 
@@ -41,7 +44,7 @@ struct mdns {
 	struct mdns_options options;
 	uv_timer_t timer;
 	struct mdns_run *run; /* NULL: the child waits for its restart */
-	msec started_at, restart_delay; /* the delay counts from the last start */
+	msec started_at, restart_delay; /* the delay counts from the last start; MSEC_NEVER: the child cannot start */
 	bool has_warned; /* since a child last ran for a minute */
 	struct mdns_request request;
 	msec slot; /* time slot of the current beacon */
@@ -123,7 +126,7 @@ static void start_child(struct mdns *mdns)
 {
 	static const char *const inherited[] = {"LD_LIBRARY_PATH=", "ASAN_OPTIONS=", "UBSAN_OPTIONS=", "TSAN_OPTIONS="};
 	char *environment[sizeof inherited / sizeof *inherited + 1] = {NULL};
-	char program[] = "/proc/self/exe", argument[] = MDNS_CHILD_ARGUMENT, why[MDNS_TEXT_SIZE];
+	char program[] = OWN_FILE, argument[] = MDNS_CHILD_ARGUMENT, why[MDNS_TEXT_SIZE];
 	struct mdns_run *run = memory_new(sizeof *run);
 	const struct child_options options = {.argv = (char *[]){program, argument, NULL},
 		.pipes = run->pipes,
@@ -159,6 +162,13 @@ static void stop_child(struct mdns *mdns)
 	mdns->run = NULL;
 }
 
+static bool is_own_file_deleted(void)
+{
+	struct stat about;
+
+	return stat(OWN_FILE, &about) == 0 && about.st_nlink == 0;
+}
+
 static void watch_child(struct mdns *mdns, msec age)
 {
 	char why[MDNS_TEXT_SIZE];
@@ -172,6 +182,12 @@ static void watch_child(struct mdns *mdns, msec age)
 		return;
 	read_events(mdns);
 	stop_child(mdns);
+	if (status == LOADER_FAILED && is_own_file_deleted()) {
+		mdns->restart_delay = MSEC_NEVER;
+		mdns->options.failed(mdns->options.self,
+			"an upgrade has removed the library that its child process needs; restart this program");
+		return;
+	}
 	snprintf(why, sizeof why, "its child process exited with status %d, and is restarted", status);
 	if (status != 0) /* a service manager sends SIGTERM to the child too */
 		report_failure(mdns, why);

@@ -4,7 +4,8 @@
  * A node publishes a _mosaik._udp service under a random name, with a TXT record that only members can verify (wire/beacon.h).
  * It dials the nodes that it finds, only on this LAN and only a few per minute. libavahi-core implements the protocol and can
  * run beside an mDNS daemon. Packets from the LAN can abort it, so it runs in a child process (mdns_child.h), which is
- * restarted with backoff. The child receives neither the network secret nor the node key.
+ * restarted with backoff. The child receives neither the network secret nor the node key. If an upgrade has removed its
+ * library, that is reported once, and the restarts end.
  */
 #ifndef LOCATE_MDNS_H
 #define LOCATE_MDNS_H

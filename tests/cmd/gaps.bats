@@ -18,10 +18,10 @@ fill_and_thin() { # VALUE_SIZE
 
 load_refill() { mosaik-map load s <refill; }
 
-@test "values that outgrow the gaps of the heap are refused under ulimit -d, until the map is cleared" {
+@test "ulimit -d sets the budget, and deletes make room although the heap does not shrink" {
 	[ -z "$SANITIZED" ] || skip "sanitizers map terabytes"
 	ready prlimit --data=$((192 << 20)) mosaik-bootstrap -q --name host --data data --serve 'map s' >/dev/null
-	for size in 200 1500 6000 28000 120000 900000; do fill_and_thin $size; done
+	for size in 6000 1500 200; do fill_and_thin $size; done
 	mosaik-map clear s
 	rows 1000 | head -n 20000 >refill
 	eventually load_refill

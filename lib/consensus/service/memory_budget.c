@@ -38,15 +38,6 @@ uint64_t memory_budget_of(uint64_t limit)
 	return u64_max((limit + 3) / 4, (limit - u64_min(limit, PROGRAM_SIZE)) / 3 * 2);
 }
 
-static uint64_t budget_of_address_space(const struct groups *groups)
-{
-	uint64_t budget = u64_min(memory_account_growth_max(groups->account), groups->memory_limit);
-
-	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
-		budget += hosted->memory.state;
-	return budget;
-}
-
 static uint64_t budget_of(const struct groups *groups)
 {
 	uint64_t fixed = u64_less(memory_account_part(groups->account, MEMORY_FIXED) +
@@ -55,9 +46,7 @@ static uint64_t budget_of(const struct groups *groups)
 
 	if (groups->memory_limit == 0 || groups->memory_limit == UINT64_MAX)
 		return UINT64_MAX;
-	uint64_t budget = memory_budget_of(u64_less(groups->memory_limit, fixed - fixed % FIXED_STEP));
-
-	return u64_max(u64_min(budget, budget_of_address_space(groups)), 1);
+	return u64_max(memory_budget_of(u64_less(groups->memory_limit, fixed - fixed % FIXED_STEP)), 1);
 }
 
 static uint64_t logs_within(const struct groups *groups, uint64_t log_max)

@@ -8,7 +8,6 @@
 #include "core/base/table.h"
 
 #define POOL_SHARE 2
-#define SPARE_SHARE 8 /* of a small limit: the address space that states leave to buffers */
 #define AUDIT_MARGIN (UINT64_C(8) << 20)
 #define AUDIT_SHARE 10
 
@@ -139,13 +138,6 @@ uint64_t memory_account_connections_max(const struct memory_account *account)
 {
 	return is_limited(account) ? u64_less(left_for_buffers(account), POOL_SHARE * MEMORY_HEADROOM) / MEMORY_SMALL
 				   : UINT64_MAX;
-}
-
-uint64_t memory_account_growth_max(const struct memory_account *account)
-{
-	if (!is_limited(account))
-		return UINT64_MAX;
-	return u64_less(account->usable, u64_min(POOL_SHARE * MEMORY_HEADROOM, account->limit / SPARE_SHARE));
 }
 
 uint64_t memory_account_excess(const struct memory_account *account)

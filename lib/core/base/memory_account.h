@@ -66,9 +66,8 @@ struct memory_account *memory_account_new(void); /* without a limit */
 void memory_account_drop(struct memory_account *account); /* it is freed with its last claim; accepts NULL */
 void memory_account_set_limit(struct memory_account *account, uint64_t limit); /* UINT64_MAX: none */
 /*
- * A resource limit also counts the gaps of the heap, which may be too small for new data. So only the address space that is
- * `left` for large blocks, and what the buffers hold now, count as usable until the next call.
- * The pool is at most half of that.
+ * A resource limit also counts the gaps of the heap, which may be too small for buffers. So until the next call, the pool is at
+ * most half of what the buffers hold now and of the address space that is `left`.
  */
 void memory_account_set_address_space(struct memory_account *account, uint64_t left);
 /* Sets the source of MEMORY_PAYLOADS, such as blob_live_bytes. Without one, that part is 0. */
@@ -85,8 +84,6 @@ uint64_t memory_account_room(const struct memory_account *account);
  * not matter, because connections fit into the gaps of the heap.
  */
 uint64_t memory_account_connections_max(const struct memory_account *account);
-/* How much of the usable address space the states may still take; UINT64_MAX: no limit. */
-uint64_t memory_account_growth_max(const struct memory_account *account);
 /* By how much the kept memory exceeds what the limit can hold; 0 if it fits. */
 uint64_t memory_account_excess(const struct memory_account *account);
 /* Whether `live` bytes of heap are at most 8 MiB and a tenth above the total. */

@@ -385,16 +385,6 @@ static void release_areas(void **held)
 	set_mapping_threshold(MAPPED_MIN);
 }
 
-/* It takes no turn, because the loop must not wait. At worst, a sparse block of another thread becomes resident. */
-uint64_t allocator_large_areas(void)
-{
-	void **held = NULL;
-	uint64_t size = hold_areas(&held);
-
-	release_areas(held);
-	return size;
-}
-
 /*
  * glibc maps a block only if no free area fits it, so all such areas are held meanwhile. Threads take turns, because one would
  * otherwise free those areas just before the other allocates.

@@ -61,8 +61,6 @@ uint64_t allocator_resident(void); /* anonymous bytes of this process; 0: unknow
 /* Whether the data of the process could double within RLIMIT_DATA and RLIMIT_AS, which also count untouched pages. */
 bool allocator_can_double(void);
 
-uint64_t allocator_large_areas(void); /* the free bytes of the heap that blocks of 1 MiB can use; takes about 1 usec per MiB */
-
 /* Threads take turns at the large allocations of libraries. A thread can hang on its disk, so a turn is overdue after 0.5 s. */
 enum allocator_turn {
 	TURN_SPARSE, /* see allocator_sparse_begin */

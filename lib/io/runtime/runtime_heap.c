@@ -4,8 +4,7 @@
  * A trim returns only whole pages. If much more than the account stays resident after one, that waste is charged as a fixed
  * cost, which lowers the budget, and the stores move their entries together. Further trims then measure what is left.
  *
- * A trim returns no address space. Under a resource limit, the small gaps therefore shrink the buffer pool, and finally
- * the budget.
+ * A trim returns no address space. Under a resource limit, the gaps therefore shrink the buffer pool.
  */
 #include "io/runtime/runtime_internal.h"
 
@@ -51,8 +50,6 @@ static void measure_address_space(struct runtime *runtime, msec now)
 	struct memory_account *account = node_memory_account(runtime->node);
 	uint64_t left = memory_left(UINT64_MAX);
 
-	if (left < heap->watch.limit && heap->watch.limit != UINT64_MAX)
-		left += allocator_large_areas();
 	heap->measure_at = now + 1 + (msec)u64_min(left / GROWTH_MAX, MEASURE_EVERY);
 	memory_account_set_address_space(account, left);
 	uint64_t pool = memory_account_pool(account);

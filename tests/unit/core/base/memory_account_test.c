@@ -67,22 +67,6 @@ static void the_pool_is_at_most_half_of_the_address_space_for_buffers(void **unu
 	memory_account_drop(account);
 }
 
-static void states_leave_spare_address_space(void **unused)
-{
-	struct memory_account *account = memory_account_new();
-
-	(void)unused;
-	memory_account_set_address_space(account, 40 * MB);
-	assert_int_equal(memory_account_growth_max(account), UINT64_MAX);
-	memory_account_set_limit(account, 128 * MB);
-	assert_int_equal(memory_account_growth_max(account), 24 * MB);
-	memory_account_set_limit(account, 1024 * MB);
-	assert_int_equal(memory_account_growth_max(account), 8 * MB);
-	memory_account_set_address_space(account, 24 * MB);
-	assert_int_equal(memory_account_growth_max(account), 0);
-	memory_account_drop(account);
-}
-
 static void each_connection_needs_room_for_a_small_message(void **unused)
 {
 	struct memory_account *account = account_with_pool(MEMORY_HEADROOM + 250 * (uint64_t)MEMORY_SMALL);
@@ -205,7 +189,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(kept_memory_shrinks_the_pool_and_buffers_fill_it),
 		cmocka_unit_test(the_pool_is_at_most_half_of_the_address_space_for_buffers),
-		cmocka_unit_test(states_leave_spare_address_space),
 		cmocka_unit_test(each_connection_needs_room_for_a_small_message),
 		cmocka_unit_test(a_shared_blob_counts_once_until_its_last_reference),
 		cmocka_unit_test(the_audit_allows_8_mib_and_a_tenth),

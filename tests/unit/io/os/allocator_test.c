@@ -238,29 +238,6 @@ static void free_areas_do_not_add_up_to_the_limit(void **state)
 		memory_free(separator[i]);
 }
 
-static void only_large_areas_are_measured_and_the_heap_does_not_grow(void **state)
-{
-	void *block[LARGE_BLOCKS];
-
-	(void)state;
-	if (!allocator_has_heap())
-		skip();
-	allocator_tune();
-	for (size_t i = 0; i < LARGE_BLOCKS; i++)
-		block[i] = memory_resize(NULL, MIB / 2);
-	const uint64_t before = allocator_large_areas();
-	const void *heap_end = sbrk(0);
-
-	for (size_t i = 0; i < LARGE_BLOCKS; i += 2)
-		memory_free(block[i]);
-	assert_in_range(allocator_large_areas(), before, before + 10 * MIB);
-	for (size_t i = 1; i < LARGE_BLOCKS - 1; i += 2)
-		memory_free(block[i]);
-	assert_in_range(allocator_large_areas(), before + 80 * MIB, before + 110 * MIB);
-	assert_true((uintptr_t)sbrk(0) <= (uintptr_t)heap_end);
-	memory_free(block[LARGE_BLOCKS - 1]);
-}
-
 static void an_overdue_turn_stops_no_other_thread(void **state)
 {
 	(void)state;
@@ -285,7 +262,6 @@ int main(void)
 		cmocka_unit_test(a_trim_is_due_before_the_limit_and_again_only_after_growth),
 		cmocka_unit_test(a_distant_limit_is_rarely_measured),
 		cmocka_unit_test(free_areas_do_not_add_up_to_the_limit),
-		cmocka_unit_test(only_large_areas_are_measured_and_the_heap_does_not_grow),
 		cmocka_unit_test(an_overdue_turn_stops_no_other_thread),
 	};
 

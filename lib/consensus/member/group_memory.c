@@ -5,6 +5,7 @@
 
 #include "consensus/member/group_internal.h"
 #include "consensus/raft/raft_tuning.h"
+#include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 #include "core/wire/skill.h"
 
@@ -14,8 +15,7 @@
 #define NEWS_SHARE 8 /* nor is a change below this fraction of the room */
 #define ROUGH_SHARE 8 /* growth is estimated without lookups while all of it stays below this fraction of the room */
 #define UNPARSED_SHARE 256 /* below this fraction, even the shortest entries fit, so commands count with their size */
-#define TRANSFER_SHARE 5 /* the data in transit to or from all peers may take this fraction of a budget, */
-#define TRANSFER_MIN (2u << 20) /* and at least this many bytes for each */
+#define TRANSFER_MIN (2u << 20) /* bytes that may be in transit to or from a peer under any budget */
 #define SESSION_COST 384 /* bytes, without its results */
 #define UNPARSED_GROWTH 16 /* a command replaces at most this multiple of its size, unless it deletes */
 #define PENDING_MAX (UINT64_C(1) << 40) /* of a peer, so that sums cannot overflow */
@@ -343,7 +343,7 @@ uint64_t group_memory_transfer_max(const struct group *group)
 	const struct memory_watch *memory = &group->memory;
 	uint64_t budget = u64_min(memory->share.budget > 0 ? memory->share.budget : UINT64_MAX, memory->peers_budget);
 
-	return u64_max(budget / TRANSFER_SHARE / u64_max(group->peers.count, 2), TRANSFER_MIN);
+	return u64_max(budget / MEMORY_TRANSFERS_SHARE / u64_max(group->peers.count, 2), TRANSFER_MIN);
 }
 
 /* The commands are not parsed for a small image; see group_memory_applied. */

@@ -117,7 +117,7 @@ struct groups {
 	struct list queued;                  /* struct hosted: those that wait for the account */
 	uint64_t memory_limit;               /* bytes; 0: not set */
 	uint64_t memory_drift;               /* bytes by which the use has changed since memory_budget_divide */
-	uint64_t memory_margin;              /* bytes of the account's pool, at that time */
+	uint64_t memory_pool;                /* bytes of the account's pool, at that time */
 	size_t client_count;                 /* of all groups */
 	uint64_t command_bytes;              /* of all requests */
 	uint64_t answer_bytes;               /* reserved or in flight, of all clients */

@@ -5,6 +5,7 @@
 
 #include "consensus/service/groups_internal.h"
 #include "consensus/service/memory_overflow.h"
+#include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 
 /* In bytes. */
@@ -16,11 +17,6 @@
 #define FIXED_STEP (UINT64_C(4) << 20) /* each change of the budget is announced to the peers of all stores */
 #define CLIENT_SIZE (sizeof(struct served) + 2048) /* with its link */
 #define REQUEST_SIZE (sizeof(struct request) + 256) /* with its entries in the group */
-
-/* Fractions of the margin. */
-#define LOGS_SHARE 3
-#define BUFFERS_SHARE 10 /* each byte has several copies */
-#define VIEWS_SHARE 4 /* the snapshots of readers get the unused budget, or at least this */
 
 #define WARNING_FROM 80 /* percent */
 #define WARNING_STEP 5
@@ -61,9 +57,9 @@ static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
 /* If the logs hold more than their share, the largest shrink first. */
 static uint64_t choose_log_max(const struct groups *groups)
 {
-	uint64_t pool = groups->memory_margin / LOGS_SHARE, log_max = pool;
+	uint64_t all_max = groups->memory_pool / MEMORY_LOGS_SHARE, log_max = all_max;
 
-	while (log_max > LOG_MIN && logs_within(groups, log_max) > pool)
+	while (log_max > LOG_MIN && logs_within(groups, log_max) > all_max)
 		log_max -= log_max / 4;
 	return u64_max(log_max, LOG_MIN);
 }
@@ -122,10 +118,10 @@ void memory_budget_divide(struct groups *groups)
 		used += size_of(hosted);
 		charge_voters(hosted, &used_at_voters);
 	}
-	groups->memory_margin = memory_account_pool(groups->account);
+	groups->memory_pool = memory_account_pool(groups->account);
 	share.log_max = choose_log_max(groups);
 	served_memory_limit_views(groups,
-		u64_max(share.budget - u64_min(share.budget, used), groups->memory_margin / VIEWS_SHARE));
+		u64_max(share.budget - u64_min(share.budget, used), groups->memory_pool / MEMORY_VIEWS_SHARE));
 	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
 		share.ceiling = u64_min(left_for(hosted, share.budget, used), left_at_voters(hosted, &used_at_voters));
 		if (hosted->quota > 0)
@@ -146,7 +142,7 @@ static uint64_t distance(uint64_t a, uint64_t b)
 void memory_budget_init(struct groups *groups)
 {
 	groups->account = memory_account_new();
-	groups->memory_margin = UINT64_MAX;
+	groups->memory_pool = UINT64_MAX;
 	memory_claim_init(&groups->views_claim, groups->account, CLAIM_VIEWS, NULL);
 	memory_claim_init(&groups->requests_claim, groups->account, CLAIM_TABLES, NULL);
 	list_init(&groups->queued);
@@ -290,7 +286,7 @@ struct memory_totals memory_budget_totals(const struct groups *groups)
 
 uint64_t memory_budget_buffers(const struct groups *groups)
 {
-	return groups->memory_margin / BUFFERS_SHARE;
+	return groups->memory_pool / MEMORY_CLIENTS_SHARE;
 }
 
 unsigned memory_budget_warning(uint64_t used, uint64_t most, unsigned previous)

@@ -1,9 +1,8 @@
 /*
  * memory_budget.h - divides the memory limit of a process among its groups, which member/group_memory.h then enforces.
  *
- * The budget is the part of the limit that states may fill. The margin is the pool of the account (memory_account.h), of which
- * logs and clients get shares. Use is computed from the content, because the resident size of a process does not fall promptly
- * after deletes.
+ * memory_shares.h defines the budget, the pool and their shares. Use is computed from the content, because the resident size of
+ * a process does not fall promptly after deletes.
  *
  * All sizes are in bytes. UINT64_MAX means no limit, which is the default.
  */

@@ -15,7 +15,7 @@ struct hosted;
 
 /*
  * What `limit` leaves for further kept memory, if `freed` bytes of it were released. Even a limit that is too small for the
- * program leaves the budget and a margin.
+ * program leaves the budget and twice OVERFLOW_TOLERATED.
  */
 uint64_t memory_overflow_room(const struct memory_account *account, uint64_t limit, uint64_t freed);
 void memory_overflow_review(struct hosted *hosted); /* after its state was charged to the account */

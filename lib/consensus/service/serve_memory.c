@@ -1,22 +1,21 @@
 /*
- * serve_memory.c - keeps the clients of all groups within the margin of the memory limit; see memory_budget.h.
+ * serve_memory.c - keeps the clients of all groups within their shares of the buffer pool; see memory_shares.h.
  *
  * Every client has an equal share of the buffers. It bounds the client's unanswered commands (its window), the pages that it
  * reads, and the answers and events on their way to it. One command or event always passes, whatever its size.
- * Answers that exceed a share take turns in a pool that all clients have in common. Smaller ones never wait for the pool.
+ * Answers that exceed a share take turns in an allowance that all clients have in common. Smaller ones never wait for it.
  * If memory is short, a client that holds more than its share and has stopped reading is disconnected.
  */
 #include "consensus/service/groups_internal.h"
 
 #include "consensus/service/client_limits.h"
 #include "consensus/service/memory_budget.h"
+#include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 
-#define COMMANDS_SHARE 3 /* unanswered commands may take this fraction of the margin, */
-#define COMMANDS_MIN (2 * (uint64_t)SERVED_WAITING_MAX) /* and at least this many bytes */
-#define ANSWERS_SHARE 2 /* queries wait while answers take this fraction of a client's share */
-#define POOL_SHARE 4 /* the pool is full while all answers take this fraction of the margin */
-#define OVERDRAFT 2 /* clients without an answer in transit may fill this multiple of the pool */
+#define COMMANDS_MIN (2 * (uint64_t)SERVED_WAITING_MAX) /* bytes of unanswered commands that pass under any limit */
+#define CLIENT_ANSWERS_SHARE 2 /* queries wait while answers take this fraction of a client's share */
+#define OVERDRAFT 2 /* clients without an answer in transit may fill this multiple of the allowance */
 #define STALL_MAX 3000 /* msec without an acknowledgement */
 #define STALL_CHECK 500 /* msec */
 #define REQUEST_OVERHEAD 16 /* bytes; a window counts whole messages */
@@ -39,7 +38,7 @@ bool served_memory_admits(const struct served *served, size_t size)
 	const struct groups *groups = served->hosted->groups;
 
 	return served->command_bytes + size <= CLIENT_SHARE_MIN ||
-		groups->command_bytes + size <= u64_max(groups->memory_margin / COMMANDS_SHARE, COMMANDS_MIN);
+		groups->command_bytes + size <= u64_max(groups->memory_pool / MEMORY_COMMANDS_SHARE, COMMANDS_MIN);
 }
 
 static void send_window(struct served *served, struct outbox *out)
@@ -86,17 +85,17 @@ struct blob *served_memory_deduplicate(struct groups *groups, struct blob *messa
 static bool share_has_room(const struct served *served)
 {
 	return served->answers.reserved + served->answers.in_flight <
-		served_memory_share(served->hosted->groups) / ANSWERS_SHARE;
+		served_memory_share(served->hosted->groups) / CLIENT_ANSWERS_SHARE;
 }
 
-static uint64_t pool_size(const struct groups *groups)
+static uint64_t allowance_size(const struct groups *groups)
 {
-	return u64_max(groups->memory_margin / POOL_SHARE, CLIENT_SHARE_MAX);
+	return u64_max(groups->memory_pool / MEMORY_ANSWERS_SHARE, CLIENT_SHARE_MAX);
 }
 
-static bool pool_has_room(const struct groups *groups)
+static bool allowance_has_room(const struct groups *groups)
 {
-	return groups->answer_bytes < pool_size(groups);
+	return groups->answer_bytes < allowance_size(groups);
 }
 
 static void set_reserved(struct request *request, size_t size)
@@ -119,10 +118,10 @@ static bool has_same_peer(const struct served *a, const struct served *b)
 	return a->hosted == b->hosted && id_equal(&a->link->link.peer, &b->link->link.peer);
 }
 
-/* A stalled client can fill the pool. So each peer may have one answer of a group in transit, on any of its links. */
+/* A stalled client can fill the allowance. So each peer may have one answer of a group in transit, on any of its links. */
 static bool may_overdraw(const struct served *served)
 {
-	if (served->hosted->groups->answer_bytes / OVERDRAFT >= pool_size(served->hosted->groups))
+	if (served->hosted->groups->answer_bytes / OVERDRAFT >= allowance_size(served->hosted->groups))
 		return false;
 	LIST_EACH_OF (const struct served, other, place, &served->hosted->clients)
 		if (other->answers.reserved + other->answers.in_flight > 0 && has_same_peer(served, other))
@@ -147,12 +146,12 @@ static struct request *oldest_of_peer(const struct served *served)
 	return NULL;
 }
 
-/* Passes on the room that this client has freed. The pool goes to the oldest requests, so none starves. */
+/* Passes on the room that this client has freed. The allowance goes to the oldest requests, so none starves. */
 static void offer_room(struct served *served)
 {
 	struct groups *groups = served->hosted->groups;
 
-	while (!list_is_empty(&groups->oversized) && pool_has_room(groups))
+	while (!list_is_empty(&groups->oversized) && allowance_has_room(groups))
 		grant(LIST_OF(groups->oversized.next, struct request, room_place));
 	struct request *own = oldest_of_peer(served);
 
@@ -166,7 +165,7 @@ bool served_memory_reserve(struct request *request, size_t size)
 {
 	struct groups *groups = request->hosted->groups;
 
-	if (request->answer_bytes > 0 || pool_has_room(groups) || size <= served_memory_share(groups) ||
+	if (request->answer_bytes > 0 || allowance_has_room(groups) || size <= served_memory_share(groups) ||
 		may_overdraw(request->served)) {
 		set_reserved(request, size);
 		return true;
@@ -278,7 +277,7 @@ void served_memory_drop_stalled(struct groups *groups, msec now)
 
 	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
 		LIST_EACH_OF (struct served, served, place, &hosted->clients) {
-			if (held <= pool_size(groups) / 2 || served->stalled_since > now - STALL_MAX)
+			if (held <= allowance_size(groups) / 2 || served->stalled_since > now - STALL_MAX)
 				continue;
 			held -= served->link->outstanding;
 			served->drowned = hosted->has_drowned = true;

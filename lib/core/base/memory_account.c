@@ -4,10 +4,10 @@
 #include "core/base/memory_account.h"
 
 #include "core/base/memory.h"
+#include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 #include "core/base/table.h"
 
-#define POOL_SHARE 2
 #define AUDIT_MARGIN (UINT64_C(8) << 20)
 #define AUDIT_SHARE 10
 
@@ -126,7 +126,7 @@ static uint64_t left_for_buffers(const struct memory_account *account)
 
 uint64_t memory_account_pool(const struct memory_account *account)
 {
-	return is_limited(account) ? u64_min(left_for_buffers(account), account->usable) / POOL_SHARE : UINT64_MAX;
+	return is_limited(account) ? u64_min(left_for_buffers(account), account->usable) / MEMORY_POOL_SHARE : UINT64_MAX;
 }
 
 uint64_t memory_account_room(const struct memory_account *account)
@@ -136,7 +136,7 @@ uint64_t memory_account_room(const struct memory_account *account)
 
 uint64_t memory_account_connections_max(const struct memory_account *account)
 {
-	return is_limited(account) ? u64_less(left_for_buffers(account), POOL_SHARE * MEMORY_HEADROOM) / MEMORY_SMALL
+	return is_limited(account) ? u64_less(left_for_buffers(account), MEMORY_POOL_SHARE * MEMORY_HEADROOM) / MEMORY_SMALL
 				   : UINT64_MAX;
 }
 

@@ -1,8 +1,7 @@
 /*
  * memory_account.h - the one account of a process, for all memory that depends on data, clients, peers or stores.
  *
- * Kept memory stays until its data is deleted. Half of what it leaves of the limit is the pool, which all buffers share. The
- * other half is for the reserve, for short-lived copies, and for free areas of the heap.
+ * Kept memory stays until its data is deleted. All buffers share the pool; memory_shares.h has the terms and the fractions.
  *
  * A claim is one user's entry in the account. A user of buffers requests its bytes first, and waits if they do not fit.
  * Claims with the same purpose and peer form a queue, and are served in order. An empty queue is always served, from the

@@ -3,7 +3,7 @@
  */
 #include "io/links/intake.h"
 
-#define POOL_SHARE 4 /* the claims of all links take at most this fraction of the pool */
+#include "core/base/memory_shares.h"
 
 static void release(struct intake_turn *turn)
 {
@@ -109,7 +109,8 @@ bool intake_may_read(struct intake_turn *turn, msec now, struct frame_reader *re
 		return true;
 	}
 	release(turn);
-	if (!memory_claim_request(&turn->claim, reader->body_size, memory_account_pool(turn->intake->account) / POOL_SHARE)) {
+	if (!memory_claim_request(&turn->claim, reader->body_size,
+		    memory_account_pool(turn->intake->account) / MEMORY_REQUESTS_SHARE)) {
 		start_waiting(turn, reader);
 		return false;
 	}

@@ -15,12 +15,12 @@
 #include "io/quic/quic.h"
 
 #include "core/base/check.h"
+#include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 #include "core/wire/limits.h"
 #include "io/os/memory_limit.h"
 #include "io/quic/quic_internal.h"
 
-#define BUDGET_SHARE 32 /* of the memory limit */
 #define UNGATED_COST (UINT64_C(8) << 20) /* bytes of the memory limit for each connection without gates */
 #define CONNECTION_COST (32u << 10) /* bytes for its TLS session, its link state and our own structure */
 
@@ -36,7 +36,7 @@ static uint64_t afford(struct quic *quic, uint64_t held, uint64_t wanted)
 		return 0;
 	if (quic->memory_limit == 0)
 		quic->memory_limit = memory_limit_find();
-	uint64_t budget = u64_min(quic->memory_limit / BUDGET_SHARE, WINDOW_GROWTH_NODE_MAX);
+	uint64_t budget = u64_min(quic->memory_limit / MEMORY_WINDOWS_SHARE, WINDOW_GROWTH_NODE_MAX);
 
 	wanted = u64_min(wanted, held + u64_min(quic->memory_room, budget));
 	return u64_min(wanted, excess(budget, quic->growth - held));

@@ -9,13 +9,12 @@
  */
 #include "streams/protocol/leader.h"
 
+#include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 #include "core/wire/limits.h"
 #include "streams/protocol/streams_internal.h"
 
 /* Fractions of the pool. */
-#define WINDOWS_SHARE 4
-#define PERMITS_SHARE 4
 #define CACHE_ROOM 2 /* with less room, caches shrink, and readers that do not advance lose their pages */
 #define PAGES_ROOM 4 /* with less room, pages and copies of records are dropped */
 
@@ -65,7 +64,7 @@ uint64_t leader_memory_share(const struct producer *producer)
 {
 	uint64_t pool = memory_account_pool(producer->memory);
 
-	return pool == UINT64_MAX ? pool : pool / WINDOWS_SHARE / u64_max(producer->streams->links.count, 1);
+	return pool == UINT64_MAX ? pool : pool / MEMORY_CONSUMERS_SHARE / u64_max(producer->streams->links.count, 1);
 }
 
 /* Stalled links keep what they got while the shares were larger, so a window is also at most half of what the others leave. */
@@ -77,7 +76,7 @@ size_t leader_memory_window(const struct subscription *subscription)
 	if (producer->memory == NULL)
 		return most;
 	uint64_t others = producer->streams->in_flight - subscription->outstanding;
-	uint64_t left = u64_less(memory_account_pool(producer->memory) / WINDOWS_SHARE, others);
+	uint64_t left = u64_less(memory_account_pool(producer->memory) / MEMORY_CONSUMERS_SHARE, others);
 	uint64_t window = u64_min(leader_memory_share(producer), u64_min(left, memory_account_room(producer->memory)) / 2);
 
 	return u64_min(u64_max(window, WINDOW_MIN), most);
@@ -100,7 +99,7 @@ static bool claim_permit(struct subscription *subscription, uint64_t size)
 {
 	struct send_permit *permit = &subscription->permit;
 	struct streams *streams = subscription->producer->streams;
-	uint64_t queue_max = memory_account_pool(subscription->producer->memory) / PERMITS_SHARE;
+	uint64_t queue_max = memory_account_pool(subscription->producer->memory) / MEMORY_PERMITS_SHARE;
 
 	if (!memory_claim_request(&permit->claim, u64_max(size, MEMORY_SMALL + 1), queue_max)) {
 		if (permit->state != PERMIT_WANTED)

@@ -7,6 +7,7 @@
  */
 #include "consensus/member/group_memory.h"
 #include "core/base/backoff.h"
+#include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 #include "core/wire/skill.h"
 #include "streams/replica/stream_replica_internal.h"
@@ -14,7 +15,6 @@
 #define CONNECT_WITHIN 5000 /* msec after a start, in which running standbys have usually connected */
 #define FETCHES_MAX 64 /* beyond these, requests of peers and clients are refused */
 #define READ_COPIES 2 /* of a page, while it is read */
-#define READS_SHARE 4 /* all reads may take this fraction of the pool */
 #define PAGES_IN_TRANSIT 4 /* bulk pages shrink until this many fit in the queue of the account */
 
 static const struct backoff patience_backoff = {.min = 1000, .max = 64000, .growth_percent = 100};
@@ -48,7 +48,8 @@ static bool claim_page(const struct stream_replica *replica, struct record_fetch
 	if (fetch->claim.wanted == 0)
 		memory_claim_init(&fetch->claim, account, purpose, NULL);
 	if (purpose == CLAIM_READS)
-		return memory_claim_request(&fetch->claim, READ_COPIES * size, memory_account_pool(account) / READS_SHARE);
+		return memory_claim_request(&fetch->claim, READ_COPIES * size,
+			memory_account_pool(account) / MEMORY_READS_SHARE);
 	return memory_claim_request(&fetch->claim, size, group_memory_transfer_max(replica->options.group));
 }
 

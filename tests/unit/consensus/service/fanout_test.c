@@ -230,7 +230,7 @@ static void watchers_share_one_copy_of_a_large_change(void **unused)
 	shop_free(&audience.shop);
 }
 
-static void writers_without_a_window_are_refused_before_they_fill_the_margin(void **unused)
+static void writers_without_a_window_are_refused_before_they_fill_the_pool(void **unused)
 {
 	static const uint8_t command[1000000];
 	struct client_request write = {.kind = REQUEST_PROPOSE, .ticket = 2, .bytes = {command, sizeof command}};
@@ -282,7 +282,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(stalled_watchers_share_the_buffers_and_miss_nothing),
 		cmocka_unit_test(watchers_share_one_copy_of_a_large_change),
-		cmocka_unit_test(writers_without_a_window_are_refused_before_they_fill_the_margin),
+		cmocka_unit_test(writers_without_a_window_are_refused_before_they_fill_the_pool),
 		cmocka_unit_test(clients_that_stop_reading_are_disconnected_only_if_the_pool_is_full),
 		cmocka_unit_test(a_write_waits_for_one_slice_of_1000_watchers),
 		cmocka_unit_test(constant_writes_starve_no_watcher),

@@ -14,7 +14,9 @@
 #include <sys/statvfs.h>
 
 #include "core/base/memory.h"
-#include "io/os/allocator.h"
+#include "io/allocator/allocator.h"
+#include "io/allocator/allocator_sparse.h"
+#include "io/allocator/allocator_turn.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
 #include "io/os/memory_limit.h"
@@ -814,11 +816,11 @@ static int copy_to(const struct store_file *file, const char *path)
 
 	if (fd < 0)
 		return errno;
-	bool has_turn = allocator_take_turn(TURN_COPY);
+	bool has_turn = allocator_turn_take(TURN_COPY);
 
 	error = mdb_env_copyfd2(file->env, fd, MDB_CP_COMPACT);
 	if (has_turn)
-		allocator_end_turn(TURN_COPY);
+		allocator_turn_end(TURN_COPY);
 	return close(fd) != 0 && error == 0 ? errno : error;
 }
 

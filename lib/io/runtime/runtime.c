@@ -17,6 +17,7 @@
 
 #include <uv.h>
 
+#include "io/allocator/allocator.h"
 #include "node/holders.h"
 #include "node/node_lookup.h"
 #include "node/node_obsolete.h"
@@ -32,7 +33,6 @@
 #include "io/runtime/bearer.h"
 #include "io/runtime/issuer_keys.h"
 #include "io/runtime/validators.h"
-#include "io/os/allocator.h"
 #include "io/os/netmon.h"
 #include "io/locate/dht_loop.h"
 #include "io/os/host.h"
@@ -322,7 +322,7 @@ static void give_back(struct runtime *runtime, msec now)
 {
 	uint64_t handshakes = links_handshakes(runtime->links);
 
-	if (allocator_should_trim(&runtime->load, allocator_cpu_time()))
+	if (allocator_trim_is_due(&runtime->load, allocator_trim_clock()))
 		allocator_trim_begin(&runtime->trim);
 	if (now < runtime->give_back_due)
 		return;

@@ -10,6 +10,7 @@
 
 #include "core/base/backoff.h"
 #include "core/base/minmax.h"
+#include "io/allocator/allocator.h"
 #include "io/os/memory_left.h"
 #include "node/node_memory.h"
 

@@ -14,11 +14,11 @@
 #include <uv.h>
 
 #include "core/base/memory_account.h"
+#include "io/allocator/allocator_watch.h"
 #include "mesh/access/access.h"
 #include "mesh/access/policy_wait.h"
 #include "mesh/access/trail.h"
 #include "io/links/intake.h"
-#include "io/os/allocator.h"
 #include "io/runtime/relays.h"
 #include "io/runtime/runtime.h"
 #include "io/runtime/spin.h"

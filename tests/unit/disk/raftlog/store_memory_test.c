@@ -12,7 +12,8 @@
 #include "core/base/memory.h"
 #include "disk/raftlog/store_file.h"
 #include "disk/raftlog/store_mapping.h"
-#include "io/os/allocator.h"
+#include "io/allocator/allocator.h"
+#include "io/allocator/allocator_sparse.h"
 #include "io/os/memory_left.h"
 
 #define CHUNKS 70 /* enough for the pages to be released twice while they are read */
@@ -433,7 +434,6 @@ static void lists_that_threads_allocate_at_once_are_not_resident(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_large_file_is_mapped_with_room_to_grow),
 		cmocka_unit_test(an_open_store_is_small_in_a_recycled_heap),
 		cmocka_unit_test(a_copy_of_the_file_leaves_no_large_stack),
 		cmocka_unit_test(a_store_at_rest_holds_no_pages),
@@ -446,6 +446,7 @@ int main(void)
 		cmocka_unit_test(a_streamed_chunk_is_checked_at_the_start_and_when_it_is_read),
 		cmocka_unit_test(reading_ahead_stops_at_a_damaged_chunk),
 		cmocka_unit_test(reading_ahead_may_be_abandoned),
+		cmocka_unit_test(a_large_file_is_mapped_with_room_to_grow),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /*
  * allocator_test.c - freed memory is reused or returned to the kernel.
  */
-#include "io/os/allocator.h"
+#include "io/allocator/allocator.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,6 +20,8 @@
 #include <uv.h>
 
 #include "core/base/memory.h"
+#include "io/allocator/allocator_turn.h"
+#include "io/allocator/allocator_watch.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define BLOCKS 20000
@@ -66,13 +68,13 @@ static void a_trim_follows_work_once_the_process_is_idle(void **state)
 	struct allocator_load load = {0};
 
 	(void)state;
-	assert_false(allocator_should_trim(&load, 5));    /* idle, but nothing was done */
-	assert_false(allocator_should_trim(&load, 900));  /* busy */
-	assert_false(allocator_should_trim(&load, 1000)); /* still busy */
-	assert_true(allocator_should_trim(&load, 1002));
-	assert_false(allocator_should_trim(&load, 1004));
-	assert_false(allocator_should_trim(&load, 1500));
-	assert_true(allocator_should_trim(&load, 1500));
+	assert_false(allocator_trim_is_due(&load, 5));    /* idle, but nothing was done */
+	assert_false(allocator_trim_is_due(&load, 900));  /* busy */
+	assert_false(allocator_trim_is_due(&load, 1000)); /* still busy */
+	assert_true(allocator_trim_is_due(&load, 1002));
+	assert_false(allocator_trim_is_due(&load, 1004));
+	assert_false(allocator_trim_is_due(&load, 1500));
+	assert_true(allocator_trim_is_due(&load, 1500));
 }
 
 static void a_process_that_is_never_quiet_trims_once_after_a_burst(void **state)
@@ -80,11 +82,11 @@ static void a_process_that_is_never_quiet_trims_once_after_a_burst(void **state)
 	struct allocator_load load = {0};
 
 	(void)state;
-	assert_false(allocator_should_trim(&load, 900));
-	assert_false(allocator_should_trim(&load, 1000));
-	assert_true(allocator_should_trim(&load, 1100));
+	assert_false(allocator_trim_is_due(&load, 900));
+	assert_false(allocator_trim_is_due(&load, 1000));
+	assert_true(allocator_trim_is_due(&load, 1100));
 	for (msec cpu_time = 1200; cpu_time < 3000; cpu_time += 100)
-		assert_false(allocator_should_trim(&load, cpu_time));
+		assert_false(allocator_trim_is_due(&load, cpu_time));
 }
 
 /* Counts the blocks whose middle page is mapped and resident. */
@@ -111,7 +113,7 @@ static void check_trim(bool is_at_heap_end)
 	bool has_more;
 
 	allocator_tune();
-	assert_false(allocator_should_trim(&load, 1));
+	assert_false(allocator_trim_is_due(&load, 1));
 	for (size_t i = 0; i <= LARGE_BLOCKS; i++)
 		block[i] = memset(memory_resize(NULL, LARGE_SIZE), 1, i < LARGE_BLOCKS / 2 ? 1 : LARGE_SIZE);
 	has_more = mallinfo2().arena >= LARGE_BLOCKS * LARGE_SIZE; /* false if a sanitizer replaces glibc's malloc */
@@ -241,13 +243,13 @@ static void free_areas_do_not_add_up_to_the_limit(void **state)
 static void an_overdue_turn_stops_no_other_thread(void **state)
 {
 	(void)state;
-	assert_true(allocator_take_turn(TURN_COPY));
-	assert_false(allocator_take_turn(TURN_COPY));
-	assert_true(allocator_take_turn(TURN_SPARSE));
-	allocator_end_turn(TURN_SPARSE);
-	allocator_end_turn(TURN_COPY);
-	assert_true(allocator_take_turn(TURN_COPY));
-	allocator_end_turn(TURN_COPY);
+	assert_true(allocator_turn_take(TURN_COPY));
+	assert_false(allocator_turn_take(TURN_COPY));
+	assert_true(allocator_turn_take(TURN_SPARSE));
+	allocator_turn_end(TURN_SPARSE);
+	allocator_turn_end(TURN_COPY);
+	assert_true(allocator_turn_take(TURN_COPY));
+	allocator_turn_end(TURN_COPY);
 }
 
 int main(void)

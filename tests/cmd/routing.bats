@@ -9,9 +9,9 @@ records() { # STREAM:DATA...
 }
 
 @test "one node serves every stream of the input, in order, and ends all of them" {
-	ready mosaik-consume a --end first >a.out
+	ready mosaik-consume a --end >a.out
 	local a=$pid
-	ready mosaik-consume b --end first >b.out
+	ready mosaik-consume b --end >b.out
 	records a:1 b:2 a:3 b:4 | mosaik-produce -j -W "$(scaled 40)"
 	status_of "$pid"
 	[ "$exit_status" = 0 ]
@@ -64,12 +64,12 @@ records() { # STREAM:DATA...
 
 @test "a stalled stream stops the input instead of filling the memory, and loses nothing" {
 	seq 200000 | awk '{ printf "{\"stream\":\"%s\",\"data\":\"%020d\"}\n", $1 % 2 ? "a" : "b", $1 }' >input
-	ready mosaik-consume a --end first >a.out
+	ready mosaik-consume a --end >a.out
 	local a=$pid
 	background mosaik-produce -j a b <input
 	eventually test -s a.out
 	[ "$(awk '/^pos/ { print $2 }' "/proc/$pid/fdinfo/0")" -lt "$(stat -c %s input)" ]
-	mosaik-consume b --end first -W "$(scaled 60)" >b.out
+	mosaik-consume b --end -W "$(scaled 60)" >b.out
 	status_of "$pid"
 	[ "$exit_status" = 0 ]
 	status_of "$a"

@@ -31,7 +31,7 @@ odd_rows() { seq -f '{"id":%.0f}' 1 2 "$1"; }
 	[[ $output == *"skipped 3 records"* ]]
 	rows 9223372036854775806 9223372036854775807 | relay
 	MOSAIK_AS=outbox mosaik-produce --replicated orders -m '{"id":1}'
-	relay --as other -m '{"id":2}'
+	mosaik-produce --replicated --as other --number-by id orders -m '{"id":2}'
 	has_rows 3 7 9223372036854775806 9223372036854775807 1 2
 	stream trim end
 	[ "$(stream mark outbox -j)" = '{"mark":9223372036854775807,"mark_str":"9223372036854775807"}' ]

@@ -184,7 +184,7 @@ open_publisher() { # [OPTION...]
 	eventually prints 2 stream groups billing -o offset
 	run -0 stream trim 8
 	[[ $output == *"'billing' loses 6 unfinished and 0 failed records"* && $output != *late* ]]
-	run -65 read_all --from 1 --to 3
+	run -65 mosaik-consume -W "$(scaled 60)" --from 1 --to 3 orders
 	[[ $output == *": 2 records were missed"* ]]
 	run -65 --separate-stderr read_all --from 5
 	[[ $output == $'8\n9' && $stderr == *"3 records were missed"* ]]

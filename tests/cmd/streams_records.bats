@@ -230,18 +230,13 @@ load helper
 	[ "$(grep -c passed out)" = 3 ]
 }
 
-@test "a command that fails is told of, with --strict it is the end; one that is not there is 127" {
+@test "a command that fails ends a plain consumer; one that is not there is 127" {
 	ready_before mosaik-consume -e s -- false 2>err
 	reader=$pid
-	seq 2 | mosaik-produce s
-	status_of "$reader"
-	[ "$exit_status" = 0 ]
-	[ "$(grep -c "'false' exited with status 1 .*(--as) retries it" err)" = 2 ]
-	ready_before mosaik-consume -e --strict s -- false
-	reader=$pid
-	seq 2 | mosaik-produce s || true
+	run -69 mosaik-produce s < <(seq 2)
 	status_of "$reader"
 	[ "$exit_status" = 65 ]
+	[ "$(grep -c "'false' exited with status 1 " err)" = 1 ]
 	ready_before mosaik-consume -e s -- /nonexistent/command
 	reader=$pid
 	mosaik-produce -m x s || true

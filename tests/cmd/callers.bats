@@ -73,7 +73,7 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 }
 
 @test "the exit status of a job decides its outcome for every caller" {
-	row queue 'mosaik-pqueue push $s 1 job new' 0 'was replaced' values new
+	row queue 'mosaik-pqueue push $s 1 job new' 1 'use --replace' values old
 	for worker in 'mosaik-pqueue take $s' 'mosaik-pqueue work $s -c 1'; do
 		row queue "$worker -- echo ran >out" 0 'did not read the record' 'out; values' ran
 		row queue "$worker -- echo {} >out" 0 '{} is not replaced' 'out; values' '{}'

@@ -464,7 +464,7 @@ positions_work() { # REWIND_COMMAND...
 	eventually sh -c 'mosaik-consume --peek --from begin --to end s 2>&1 | grep -q "has no retained record"'
 }
 
-@test "a push over another job warns, unless --replace confirms it" {
+@test "a push over another job is refused without --replace" {
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
 	run -0 mosaik-pqueue push q 1 resize a.jpg -w "$(scaled 60)"
 	run -0 mosaik-pqueue push q 1 resize b.jpg --if-absent
@@ -472,8 +472,8 @@ positions_work() { # REWIND_COMMAND...
 	run -0 mosaik-pqueue push q 1 resize b.jpg --replace
 	[ -z "$output" ]
 	[ -z "$(mosaik-pqueue push q 2 resize b.jpg 2>&1)" ]
-	run -0 mosaik-pqueue push q 1 resize c.jpg
-	[[ $output == *warning*'was replaced'* && $(mosaik-pqueue ls q) == *c.jpg ]]
+	run -1 mosaik-pqueue push q 1 resize c.jpg
+	[[ $output == *error*--replace* && $(mosaik-pqueue ls q) == *b.jpg ]]
 }
 
 @test "--idle 0 asks the producer before it exits" {

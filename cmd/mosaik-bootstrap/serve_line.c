@@ -37,7 +37,7 @@ struct store_words {
 static const struct option_row rows[] = {
 	{'T', "types", OPTION_TEXT, FIELD(types, const char *), "TYPES", "MOSAIK_TYPES", "set the key and value types"},
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the store key from FILE"},
-	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap with N members (default 1)"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap with N members"},
 	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "pqueue: limit the queue to N entries"},
 	{0, "quota", OPTION_LIMIT, FIELD(common.quota, uint64_t), "SIZE", NULL, "refuse writes that grow a store beyond SIZE"},
 	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "collections: replicate, but never vote"},

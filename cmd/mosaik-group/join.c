@@ -148,7 +148,7 @@ static void talk(struct join *join, msec now)
 	if (applier_turn(join->applier, now, &status)) {
 		if (!join->loop.is_stopping)
 			warn("'%s' exited with status %d: this member %s", join->argv[0], status,
-				join->settings->vote.is_kept ? "stops" : "leaves the group");
+				join->participant->options.on_stop == STOP_KEEPS_VOTE ? "stops" : "leaves the group");
 		stop(join, status);
 	}
 	if (leader_command_turn(&join->leading, join->participant, now, &status))

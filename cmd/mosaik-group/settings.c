@@ -14,8 +14,9 @@ static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "in-memory", OPTION_FLAG, FIELD(vote.in_memory, bool), NULL, "MOSAIK_IN_MEMORY",
 		"keep the log only in memory, unless --data is given"},
-	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new group with N members (default 1)"},
-	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a clean stop; needs --data"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new group with N members"},
+	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a stop (default with --data)"},
+	{0, "leave", OPTION_FLAG, FIELD(vote.leaves, bool), NULL, NULL, "give up the vote at a clean stop"},
 	{0, "observer", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "replicate the log, but never vote"},
 	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "lead only if no other member can"},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "never bootstrap the group"},
@@ -86,7 +87,8 @@ const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEO
 
 static const struct group_row subcommands[] = {
 	{{"join", "GROUP [-- CMD...]", "run a member: propose stdin, print the log",
-		.options = "data in-memory expect lan observer reluctant join-only keep-vote memory-limit quota snapshot-every keep wan while-leader sm-id require-ticket grace",
+		.options = "data in-memory expect lan observer reluctant join-only keep-vote leave memory-limit quota "
+			"snapshot-every keep wan while-leader sm-id require-ticket grace",
 		.page = "Run a member of a group: propose the records on stdin, and print the committed\n"
 			"commands. With CMD, pass them to CMD, which is the group's state machine."},
 		join_run, GROUP_AND_MORE, true},

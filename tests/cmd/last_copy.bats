@@ -24,7 +24,7 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	mv a.d/damaged-* first
 	eventually has_faults 1 damaged
 	background mosaik-map serve m --lan --expect 2 --data c.d </dev/null 2>waits
-	eventually grep -q 'another replica has damaged data' waits
+	eventually grep -q 'another replica has a fault' waits
 	run ! mosaik-map len m -w 2
 	run -69 mosaik-map dump m -L
 	stop "$pid"

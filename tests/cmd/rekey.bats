@@ -86,7 +86,7 @@ is_intact() {
 }
 
 @test "writes under the new secret need --force and are kept, and a replica keeps its node key" {
-	replica() { ready mosaik-map serve conf --lan --data data 2>serve.err; }
+	replica() { ready mosaik-map serve conf --lan --expect 1 --data data 2>serve.err; }
 	for secret in old new; do
 		use $secret
 		replica
@@ -207,7 +207,7 @@ is_intact() {
 	stop
 	label=$(echo data/*/label)
 	use new
-	ready mosaik-map serve conf --lan --data data 2>serve.err
+	ready mosaik-map serve conf --lan --expect 1 --data data 2>serve.err
 	eventually status_has 'mosaik node rekey'
 	rm -r "${label%/*}"
 	eventually status_lacks 'mosaik node rekey'

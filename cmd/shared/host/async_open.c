@@ -7,7 +7,6 @@
 
 #include "cmd/shared/host/data_label.h"
 #include "cmd/shared/host/participant_data.h"
-#include "consensus/member/group_role.h"
 
 /* The store was intact a moment ago, so a chunk that cannot be read is an I/O error and no reason to quarantine it. */
 static void check_stream(struct async_open *async_open)
@@ -54,8 +53,6 @@ void async_open_run(struct async_open *async_open)
 
 	async_open->error = group_new(&async_open->options, &guarded, async_open->now, &async_open->group);
 	image_fini(&image);
-	if (async_open->error == OK && async_open->found.aside[0] && !async_open->options.always_merges)
-		group_role_veto_bootstrap(async_open->group, async_open->now, true); /* see participant_quarantine.h */
 	if (async_open->error != OK && async_open->store)
 		check_stream(async_open);
 	if (async_open->error == OK && async_open->annex)

@@ -39,17 +39,32 @@ static bool is_refusing(const struct participant *participant)
 	return participant->options.on_other_secret == OTHER_SECRET_REFUSES && id_is_zero(&role.lineage);
 }
 
+bool other_secret_shares_directory(const struct participant *participant)
+{
+	return participant->other_secret.path && participant->other_secret.scope == STORE_REKEY_DIRECTORY;
+}
+
+static const char *consequence(const struct participant *participant)
+{
+	if (is_refusing(participant))
+		return "; no empty one is bootstrapped";
+	if (other_secret_shares_directory(participant) && participant_veto_is_cautious(participant))
+		return "; no empty one is bootstrapped without --expect 1";
+	return "";
+}
+
 void other_secret_open(struct participant *participant, msec now, const struct async_open *opening)
 {
 	const struct participant_options *options = &participant->options;
 
 	if (!opening->other_secret[0])
 		return;
-	participant->other_secret = (struct other_secret){memory_copy_text(opening->other_secret), now + CHECK_EVERY};
+	participant->other_secret =
+		(struct other_secret){memory_copy_text(opening->other_secret), now + CHECK_EVERY, opening->scope};
 	warn("'%s' holds %s '%s' of another network secret, which is not served%s. Restore that secret, move the data with "
 	     "'mosaik node rekey', or delete that directory",
 		opening->other_secret, options->kind, options->name,
-		is_refusing(participant) ? "; no empty one is bootstrapped" : "");
+		consequence(participant));
 	participant_faults_set_coded(participant, TOPIC, FAULT_OTHER_SECRET,
 		"has data of another network secret: restore that secret, or run 'mosaik node rekey'");
 }

@@ -7,6 +7,7 @@
 #define CMD_MEMBER_OTHER_SECRET_H
 
 #include "core/base/time.h"
+#include "disk/raftlog/store_rekey.h"
 
 struct async_open;
 struct participant;
@@ -19,12 +20,15 @@ enum other_secret_rule {
 struct other_secret {
 	char *path; /* of that store; NULL: there is none. participant_close frees it */
 	msec check_at;
+	enum store_rekey_scope scope; /* of the search that found it */
 };
 
 /* Sets where async_open_run searches. */
 void other_secret_prepare(const struct participant *participant, struct async_open *opening);
 /* Warns if it has found something. The participant must have its group. */
 void other_secret_open(struct participant *participant, msec now, const struct async_open *opening);
+/* Whether that store is in the member's own data directory, and not in that of another network. */
+bool other_secret_shares_directory(const struct participant *participant);
 void other_secret_turn(struct participant *participant, msec now);
 msec other_secret_deadline(const struct participant *participant);
 void other_secret_close(const struct participant *participant); /* withdraws the fault */

@@ -206,6 +206,7 @@ static int take_part(struct participant *participant, msec now, struct async_ope
 			participant_faults_find_archives(participant, now);
 		participant_quarantine_open(participant, now, &opening->found);
 		other_secret_open(participant, now, opening);
+		participant_veto_turn(participant, runtime_now(participant->session->runtime));
 		participant_faults_clear_io_error(participant->session, participant->listed);
 		return EXIT_YES;
 	}
@@ -587,13 +588,16 @@ void participant_turn(struct participant *participant, msec now)
 		quit(participant, now);
 		end(participant, participant->session->status);
 	}
-	if (participant->group)
-		participant_quarantine_turn(participant, now);
 	other_secret_turn(participant, now);
+	if (participant->group) {
+		participant_quarantine_turn(participant, now);
+		participant_veto_turn(participant, now);
+	}
 	if (participant->group && participant->online_changed_at == 0)
 		participant->online_changed_at = now;
 	if (participant->group && !participant->is_online && !participant->is_leaving &&
-		!participant_faults_lacks_ticket(participant) && participant->quarantine.phase != QUARANTINE_WAITING)
+		!participant_faults_lacks_ticket(participant) && participant->quarantine.phase != QUARANTINE_WAITING &&
+		participant->veto.wait != VETO_WAITS_FOR_PEER)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
 			&participant->id, participant->options.expect, .since = participant->online_changed_at,
 			.has_formed = group_role(participant->group).has_entries});
@@ -607,7 +611,7 @@ msec participant_deadline(const struct participant *participant)
 	if (!participant->group)
 		return MSEC_NEVER;
 	return msec_min(msec_min(participant_quarantine_deadline(participant), other_secret_deadline(participant)),
-		participant_handover_deadline(participant));
+		msec_min(participant_handover_deadline(participant), participant_veto_deadline(participant)));
 }
 
 void participant_leave(struct participant *participant, msec now, int status)

@@ -8,6 +8,7 @@
 #include "cmd/shared/host/participant_faults.h"
 #include "cmd/shared/host/participant_memory.h"
 #include "cmd/shared/host/participant_quarantine.h"
+#include "cmd/shared/host/participant_veto.h"
 #include "cmd/shared/session/session.h"
 #include "disk/raftlog/store_recover.h"
 
@@ -58,6 +59,8 @@ struct participant_options {
 	msec lease_span;                 /* participant_recover: how long a lease of the lost history can last; 0: it has none */
 	/* participant_recover: warns about damage in files beside the Raft store; may be NULL. */
 	void (*check_survivor)(const char *name, const struct store_recovery *, const struct store_recovery_result *);
+	/* For participant_veto.h: like lock_bootstrap_silent_peer. NULL: the owner casts the vetoes itself. */
+	const char *(*silent_peer)(const struct session *session, char text[ADDRESS_TEXT_SIZE]);
 	enum { STOP_LEAVES, STOP_KEEPS_VOTE } on_stop;   /* what participant_leave does; a vote can be kept only with `data` */
 	enum other_secret_rule on_other_secret;
 	enum preference preference;
@@ -77,6 +80,7 @@ struct participant {
 	struct participant_log *log;     /* NULL: changes of leader and voters are not logged */
 	char *listed;                    /* a copy of the one in the options */
 	struct participant_quarantine quarantine;
+	struct participant_veto veto;
 	struct participant_memory memory;
 	struct other_secret other_secret;
 	msec handover_by;                /* see participant_handover.h; 0: it has not begun */

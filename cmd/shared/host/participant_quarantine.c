@@ -52,12 +52,6 @@ void participant_quarantine_turn(struct participant *participant, msec now)
 {
 	char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX];
 
-	if (!participant->quarantine.has_warned && participant->quarantine.phase == QUARANTINE_NONE &&
-		!participant->options.is_lock_group && group_role_is_vetoed(participant->group)) {
-		participant->quarantine.has_warned = true;
-		warn("%s '%s' is not bootstrapped, because another replica has damaged data; 'mosaik status' names it",
-			participant->options.kind, participant->options.name);
-	}
 	if (now < participant_quarantine_deadline(participant))
 		return;
 	participant->quarantine.check_at = now + CHECK_EVERY;
@@ -69,7 +63,6 @@ void participant_quarantine_turn(struct participant *participant, msec now)
 	} else if (errno == 0) {
 		participant->quarantine.phase = QUARANTINE_NONE;
 		participant_faults_set(participant, "quarantine", NULL);
-		group_role_veto_bootstrap(participant->group, now, false);
 	}
 }
 

@@ -1,8 +1,8 @@
 /*
  * participant_quarantine.h - a member whose data directory has a quarantined copy of its store.
  *
- * That copy may be the only one. So the member joins a history but vetoes a new one (async_open.c), and reports a fault until
- * the operator has moved every such copy away. The lock group is exempt, because it holds only leases.
+ * That copy may be the only one. So the member joins a history but vetoes a new one (participant_veto.h), and reports a fault
+ * until the operator has moved every such copy away. The lock group is exempt, because it holds only leases.
  */
 #ifndef CMD_PARTICIPANT_QUARANTINE_H
 #define CMD_PARTICIPANT_QUARANTINE_H
@@ -17,7 +17,6 @@ struct store_found;
 struct participant_quarantine {
 	enum { QUARANTINE_NONE, QUARANTINE_WAITING, QUARANTINE_JOINED } phase; /* JOINED: the member has a history */
 	msec check_at;
-	bool has_warned; /* of the veto of another member */
 };
 
 /* Both need the participant's group. */

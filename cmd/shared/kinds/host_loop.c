@@ -208,7 +208,7 @@ void host_loop_open(struct host_loop *loop)
 
 		options.data = loop->data;
 		options.over = on_over;
-		options.on_stop = loop->vote.is_kept ? STOP_KEEPS_VOTE : STOP_LEAVES;
+		options.on_stop = vote_settings_keeps_vote(&loop->vote, loop->data) ? STOP_KEEPS_VOTE : STOP_LEAVES;
 		participant_open(&host->participant, &loop->session, i == 0 ? &how : NULL, &options);
 		if (i == 0)
 			loop->locks = lock_service_open_beside(&host->participant);

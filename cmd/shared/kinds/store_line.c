@@ -7,6 +7,7 @@
 
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/host/recover_records.h"
+#include "cmd/shared/locks/lock_bootstrap.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/verbs/shape_text.h"
 #include "consensus/state/log_state.h"
@@ -200,6 +201,7 @@ struct participant_options store_line_options(struct store_line *line)
 	options.has_machine = line->reader == LOG_HAS_MACHINE;
 	options.quota = line->quota;
 	options.expect = line->expect;
+	options.silent_peer = lock_bootstrap_silent_peer;
 	options.preference = line->preference;
 	options.join_only = line->join_only;
 	return options;

@@ -9,6 +9,13 @@ void vote_settings_check(const struct vote_settings *vote, const char *data)
 		usage_error("--keep-vote needs --data DIR: a replica in memory loses its vote when it stops");
 	if (vote->is_kept && vote->never)
 		usage_error("--keep-vote does not apply to a replica that never votes");
+	if (vote->is_kept && vote->leaves)
+		usage_error("--keep-vote and --leave exclude each other");
 	if (!data && !vote->in_memory && !vote->never)
 		usage_error("add --data DIR to keep the data on disk, or --in-memory if a stop may lose it");
+}
+
+bool vote_settings_keeps_vote(const struct vote_settings *vote, const char *data)
+{
+	return data && !vote->never && !vote->leaves;
 }

@@ -9,10 +9,13 @@
 struct vote_settings {
 	bool never; /* --reader, --observer */
 	bool in_memory; /* --in-memory; --data overrides it */
-	bool is_kept; /* --keep-vote */
+	bool is_kept; /* --keep-vote, which --data implies */
+	bool leaves; /* --leave */
 };
 
 /* Exits with status 64 if the options conflict, or if a voter has no place for its data. data: --data, or NULL. */
 void vote_settings_check(const struct vote_settings *vote, const char *data);
+/* Whether the replica remains a voter after a clean stop. */
+bool vote_settings_keeps_vote(const struct vote_settings *vote, const char *data);
 
 #endif

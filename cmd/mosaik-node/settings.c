@@ -59,7 +59,7 @@ static const struct node_row subcommands[] = {
 		remove_run, NODE_HAS_OPERAND, "a host name or an id prefix"},
 	{{"dismiss", "NAME [GROUP]", "clear a loss or an absence that status reports", .options = ""}, dismiss_run,
 		NODE_HAS_OPERANDS, "the name of a stream, store or host"},
-	{{"retry", "STREAM [GROUP]", "redeliver the records that block an ordered group", .options = ""}, retry_run,
+	{{"retry", "STREAM [GROUP]", "redeliver the failed records of a consumer group", .options = ""}, retry_run,
 		NODE_HAS_OPERANDS, "the name of a stream"},
 	{{"recover", "", "make this host the only voter, after quorum loss", .options = "data from-survivors json columns"},
 		recover_run, NODE_IS_LOCAL, NULL},

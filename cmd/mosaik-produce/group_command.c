@@ -140,9 +140,10 @@ static void warn_deleted_counts(const struct group_request *request)
 	(void)ledger_decode(&ledger, buffer_bytes(&request->offsets));
 	const struct account *group = ledger_find_group(&ledger, &request->change.group);
 
-	if (group != NULL && group->lost + group->failed + account_backlog(group, stored.next) > 0)
+	if (group != NULL && group->lost + group->failed + group->blocked + account_backlog(group, stored.next) > 0)
 		warn("the deleted consumer group had %" PRIu64 " lost, %" PRIu64 " failed and %" PRIu64 " unfinished records",
-			group->lost, group->failed + group->blocked, account_backlog(group, stored.next) - group->blocked);
+			group->lost, group->failed + group->blocked,
+			account_backlog(group, stored.next) + account_kept(group) - group->blocked);
 	ledger_fini(&ledger);
 }
 

@@ -127,6 +127,32 @@ static void warn_lost(const struct messages *messages, msec now, const struct st
 		warn("a consumer left %" PRIu64 " records that no other consumer acknowledged%s", fact->lost, hint);
 }
 
+static void warn_failed(const struct messages *messages, msec now, const struct streams_fact *fact)
+{
+	const char *plural = fact->attempts == 1 ? "" : "s";
+	char name[GROUP_TEXT_SIZE];
+
+	if (fact->kind != PRODUCER_GAVE_UP)
+		warn("record %" PRIu64 " failed %" PRIu64 " time%s, and %s consumer group '%s' "
+		     "until 'mosaik node retry' or 'mosaik node dismiss'",
+			fact->sequence, fact->attempts, plural,
+			fact->kind == PRODUCER_KEPT ? "is kept for" : "blocks its key in", group_name(fact, now, name));
+	else if (messages->settings->undelivered && fact->attempts == 0)
+		warn("record %" PRIu64 " is dead-lettered: it failed in an earlier run", fact->sequence);
+	else
+		warn("record %" PRIu64 " is %s: it failed %" PRIu64 " time%s%s", fact->sequence,
+			messages->settings->undelivered ? "dead-lettered" : "dropped", fact->attempts, plural,
+			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
+}
+
+static void inform_of_wait(const struct streams_fact *fact)
+{
+	char peer[ID_SHORT_SIZE];
+
+	id_format_short(&fact->peer, peer);
+	inform("waiting for consumer %s, which accepts no data; --max-stall limits this wait", peer);
+}
+
 void messages_on_fact(struct messages *messages, msec now, const struct streams_fact *fact)
 {
 	char name[GROUP_TEXT_SIZE];
@@ -137,25 +163,16 @@ void messages_on_fact(struct messages *messages, msec now, const struct streams_
 		warn_refusal(messages, fact);
 	else if (fact->kind == PRODUCER_LOST)
 		warn_lost(messages, now, fact);
-	else if (fact->kind == PRODUCER_GAVE_UP)
-		warn("record %" PRIu64 " is %s: it failed %" PRIu64 " time%s%s", fact->sequence,
-			messages->settings->undelivered ? "dead-lettered" : "dropped", fact->attempts,
-			fact->attempts == 1 ? "" : "s",
-			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
-	else if (fact->kind == PRODUCER_BLOCKED)
-		warn("record %" PRIu64 " failed %" PRIu64 " time%s, and blocks its key in consumer group '%s' "
-		     "until 'mosaik node retry' or 'mosaik node dismiss'",
-			fact->sequence, fact->attempts, fact->attempts == 1 ? "" : "s", group_name(fact, now, name));
+	else if (fact->kind == PRODUCER_GAVE_UP || fact->kind == PRODUCER_BLOCKED || fact->kind == PRODUCER_KEPT)
+		warn_failed(messages, now, fact);
+	else if (fact->kind == PRODUCER_AWAITS_SLOW)
+		inform_of_wait(fact);
 	else if (fact->kind == PRODUCER_EXPIRED)
 		warn("%" PRIu64 " records were deleted before consumer group '%s' received them", fact->missed,
 			group_name(fact, now, name));
 	else if (fact->kind == PRODUCER_EVICTED)
 		warn("consumer group '%s' is deleted with a backlog of %" PRIu64 " records: more than %d groups are absent",
 			group_name(fact, now, name), fact->untaken, STREAM_NAMES_MAX);
-	else if (fact->kind == PRODUCER_FILTER_CHANGED)
-		warn("consumer group '%s' has a new filter: of its %" PRIu64
-		     " waiting records, those that do not match are skipped permanently",
-			group_name(fact, now, name), fact->untaken);
 	else if (fact->kind == PRODUCER_BACKLOG_RELEASED)
 		warn("a storage limit is reached: %" PRIu64 " records are no longer held for absent plain consumers",
 			fact->untaken);
@@ -218,7 +235,12 @@ void messages_on_spool(void *self, struct spool_notice notice)
 	const struct group_backlog group = {.name = notice.group, .label = notice.label};
 	char name[GROUP_TEXT_SIZE];
 
-	if (notice.kind == SPOOL_NOTICE_FULL) {
+	if (notice.kind == SPOOL_NOTICE_FULL && !id_is_zero(&notice.group) && !messages->has_retention) {
+		warn("the disk of '%s' is full: the input waits until there is room; consumer group '%s' holds the records "
+		     "from offset %" PRIu64
+		     " on, so start a member, retry or dismiss its failed records, or use --delete-group",
+			data, name_of(&group, name), notice.offset);
+	} else if (notice.kind == SPOOL_NOTICE_FULL) {
 		warn("the disk of '%s' is full: the input waits until there is room%s", data,
 			messages->has_retention ? hint : "");
 	} else if (notice.kind == SPOOL_NOTICE_ABANDONED) {
@@ -320,6 +342,12 @@ int messages_print_outcome(const struct messages *messages, msec now, const stru
 	else if (outcome->unprocessed > 0)
 		report(word, NULL, "%" PRIu64 " records are unprocessed; the next run with --data %s delivers them",
 			outcome->unprocessed, messages->settings->data);
+	if (outcome->kept > 0)
+		report("failed",
+			(const char *const[]){
+				"to redeliver them, run the producer with --follow, and then 'mosaik node retry STREAM'",
+				"to delete them, run 'mosaik node dismiss STREAM' instead", NULL},
+			"%" PRIu64 " records have failed, and are kept in '%s'", outcome->kept, messages->settings->data);
 	if (status != EXIT_YES)
 		return status;
 	if (lacks_consumer && outcome->lacks_acknowledgement)

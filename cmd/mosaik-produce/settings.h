@@ -82,7 +82,7 @@ static inline msec settings_max_stall(const struct produce_settings *settings)
 
 static inline bool settings_allow_pauses(const struct produce_settings *settings)
 {
-	return settings->on_slow == SLOW_BLOCK && settings->keep == 0 && settings->max_stall == MAX_STALL_UNSET;
+	return settings->on_slow == SLOW_BLOCK && settings->max_stall == MAX_STALL_UNSET;
 }
 
 /* To be called after the options are parsed: interprets their texts. Exits with 64 if one is invalid. */

@@ -302,6 +302,7 @@ struct group_totals holders_group_totals(const struct producer *producer, msec n
 		totals.lost += group.lost;
 		totals.failed += group.failed;
 		totals.blocked += group.blocked;
+		totals.kept += group.kept;
 	}
 	return totals;
 }
@@ -318,6 +319,7 @@ static void sum_groups(const struct producer *producer, msec now, struct report_
 {
 	figures->records = 0;
 	figures->groups = holders_group_totals(producer, now);
+	figures->kept = figures->groups.kept;
 	holders_adopt_totals(figures);
 	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
 		if (group.is_archive)

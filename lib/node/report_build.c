@@ -470,6 +470,8 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 						: backlog.damaged > 0 ? STALL_DAMAGED
 								      : STALL_NONE,
 					.delay = backlog.delay,
+					.awaited = backlog.awaited,
+					.kept = backlog.kept,
 					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});

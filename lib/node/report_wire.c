@@ -12,7 +12,7 @@
 #include "core/wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
-#define LAYOUT_MAX 29 /* fields that this version knows, without the kind */
+#define LAYOUT_MAX 30 /* fields that this version knows, without the kind */
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -82,8 +82,8 @@ static const struct report_field {
 		FIELD(counted[5]), FIELD(counted[6]), FIELD(counted[7]), FIELD(counted[8]), FIELD(counted[9]),
 		FIELD(counted[10]), FIELD(counted[11]), FIELD(counted[12]), FIELD(counted[13])},
 	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
-	[REPORT_BACKLOG] = {BACKLOG_FIELDS, FIELD(backlog.delay.kind), FIELD(backlog.delay.offset),
-		FIELD(backlog.delay.amount)},
+	[REPORT_BACKLOG] = {BACKLOG_FIELDS, FIELD(backlog.delay.kind), FIELD(backlog.delay.offset), FIELD(backlog.delay.amount),
+		FIELD(backlog.kept), FIELD(backlog.awaited)},
 	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
@@ -110,7 +110,7 @@ static const struct report_field {
 		FIELD_AS(AS_OPTIONAL_TEXT, backlog.name), FIELD_AS(AS_OPTIONAL_TEXT, backlog.detail), FIELD(backlog.version),
 		FIELD(backlog.epoch), FIELD(backlog.dismissed.lost), FIELD(backlog.dismissed.failed), FIELD(backlog.is_copy),
 		FIELD(backlog.groups.lost), FIELD(backlog.groups.failed), FIELD(backlog.groups.blocked),
-		FIELD(backlog.damaged_files), FIELD(backlog.sync_time)},
+		FIELD(backlog.damaged_files), FIELD(backlog.sync_time), FIELD(backlog.kept)},
 	[REPORT_RECEIPT] = {FIELD(receipt.refused_backlogs), FIELD(receipt.refused_absences), FIELD(receipt.retried),
 		FIELD(receipt.is_stored)},
 	[REPORT_ABSENT] = {FIELD(absent.id), FIELD(absent.kind), FIELD(absent.name), FIELD_AS(AS_OPTIONAL_TEXT, absent.host),
@@ -134,6 +134,8 @@ static const uint8_t newer_fields[REPORT_KINDS] = {
 	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3, [REPORT_HOLDER] = 2};
 /* The same for a third set, which follows those. */
 static const uint8_t latest_fields[REPORT_KINDS] = {[REPORT_BACKLOG] = 3};
+/* And for those that version 0.8 has added at the end. */
+static const uint8_t added_fields[REPORT_KINDS] = {[REPORT_BACKLOG] = 2, [REPORT_HOLDER] = 1};
 
 static size_t layout_size(enum report_kind kind)
 {
@@ -236,10 +238,16 @@ static bool needs_newer_fields(const struct report_item *item)
 	return item->kind == REPORT_TROUBLE && item->fault_code != FAULT_UNCODED;
 }
 
-void report_put_item(struct buffer *out, const struct report_item *item)
+/* Sets of fields at the end are omitted if they have no content. */
+static size_t fields_to_put(const struct report_item *item)
 {
-	size_t count = layout_size(item->kind) - (needs_newer_fields(item) ? 0 : newer_fields[item->kind]);
+	size_t count = layout_size(item->kind);
 
+	if (added_fields[item->kind] > 0 && (item->backlog.kept > 0 || !id_is_zero(&item->backlog.awaited)))
+		return count;
+	count -= added_fields[item->kind];
+	if (!needs_newer_fields(item))
+		count -= newer_fields[item->kind];
 	if (item->kind == REPORT_BACKLOG && item->backlog.delay.kind == DELAY_NONE)
 		count -= latest_fields[item->kind];
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
@@ -250,6 +258,13 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && !needs_newer_fields(item)) ||
 		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
 		count -= optional_fields[item->kind];
+	return count;
+}
+
+void report_put_item(struct buffer *out, const struct report_item *item)
+{
+	size_t count = fields_to_put(item);
+
 	cbor_put_array(out, 1 + count);
 	cbor_put_uint(out, item->kind);
 	for (size_t i = 0; i < count; i++)
@@ -431,7 +446,8 @@ static void get_field(struct cbor *in, const struct report_field *field, struct 
 static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
 {
 	const struct report_field *field = layouts[item->kind];
-	size_t latest = layout_size(item->kind), newer = latest - latest_fields[item->kind];
+	size_t added = layout_size(item->kind), latest = added - added_fields[item->kind];
+	size_t newer = latest - latest_fields[item->kind];
 	size_t all = newer - newer_fields[item->kind], required = all - optional_fields[item->kind];
 
 	if (sent < required)
@@ -446,7 +462,7 @@ static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
 			memcpy((char *)item + field[i].offset, &(uint64_t){UINT64_MAX}, sizeof(uint64_t));
 	if (newer == all || sent < newer)
 		return has_optional ? all : required;
-	size_t known = sent < latest ? newer : latest;
+	size_t known = sent < latest ? newer : sent < added ? latest : added;
 
 	for (size_t i = all; i < known; i++)
 		get_field(in, &field[i], item);

@@ -18,6 +18,7 @@
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
  *                  Further fields, if they have content: is archive, lost, blocked, stall
  *                  A delayed group appends: kind, offset, amount             see ledger/group_delay.h; not in a HOLDER
+ *                  After those, if they have content: kept, awaited consumer
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
@@ -31,7 +32,7 @@
  *      STORING     [21, group]                                               its disk lacks entries that it has applied
  *      HOLDER      [22, the fields of BACKLOG, kind, fate, age, name or null, detail or null, version, epoch, dismissed lost,
  *                  dismissed failed, is copy, lost, failed and blocked of its groups]                 see holders.h
- *                  Further fields, if they have content: damaged files, sync time
+ *                  Further fields, if they have content: damaged files, sync time; then kept
  *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age, cause if any]   see known_stores.h
  *      RECEIPT     [24, refused backlogs, refused absences, retried, is stored]   of the DISMISS messages on this link
  *      REPLICA     [25, group, run, phase, history, sole since, first, reached]   only in a POST; see own_replicas.h
@@ -225,6 +226,7 @@ struct holder_counts {
 
 struct group_totals {
 	uint64_t lost, failed, blocked;
+	uint64_t kept; /* travels as report_backlog.kept */
 };
 
 struct report_backlog {
@@ -237,6 +239,8 @@ struct report_backlog {
 	uint64_t blocked; /* keys */
 	uint64_t stall; /* enum backlog_stall */
 	struct group_delay delay; /* only for a BACKLOG */
+	struct id awaited; /* likewise; the consumer of DELAY_SLOW_CONSUMER */
+	uint64_t kept; /* failed records that a journal keeps; a HOLDER counts those of `groups` too */
 	/* The rest is only for a HOLDER, whose `group` identifies it, and whose `label` is HOST:DIRECTORY. */
 	uint64_t kind, fate; /* enum backlog_kind, enum report_fate */
 	msec age; /* since the holder has sent these figures */

@@ -366,9 +366,9 @@ abandoned_queue() {
 	is out good
 }
 
-@test "a failed job without --undelivered is counted as lost" {
+@test "a failed job without --data and --undelivered is counted as lost" {
 	ready_before mosaik-consume --as g s -- grep -v bad >out 2>consumer.err
-	run -65 mosaik-produce -q --data d --retry 1 "${patient[@]}" s <<<$'bad\ngood\nbad'
+	run -65 mosaik-produce -q --retry 1 "${patient[@]}" s <<<$'bad\ngood\nbad'
 	[[ $output == *': 2 records were lost'* ]]
 }
 
@@ -390,15 +390,6 @@ abandoned_queue() {
 	run -0 mosaik-produce --undelivered dead s < <(printf '%s\n' a1 b1 a2 b2)
 	is out $'a1\na2'
 	is dead $'b1\nb2'
-}
-
-@test "the producer warns when a group with a backlog gets a new filter" {
-	printf '%s\n' a1 b1 a2 b2 | store
-	serve --data d
-	mosaik-consume --as g -c 1 s >out
-	mosaik-consume --as g --prefix a -c 1 s >>out
-	is out $'a1\na2'
-	eventually grep -q "group 'g' has a new filter: of its 3 waiting records" producer.err
 }
 
 # ---- --rate ----

@@ -233,11 +233,11 @@ check() {
 		has_row '.stream == "small" and .lag == 1'
 		mosaik-pqueue del small key
 		touch repaired
-		run -1 mosaik-node retry spool g
 		run -1 mosaik-node retry stream o
 		[[ $output == *"run 'mosaik stream retry stream o'"* ]]
 		mosaik-stream retry stream o
-		[ "$(mosaik-node retry spool)" = 'retrying 1 record' ]
+		[ "$(mosaik-node retry spool o)" = 'retrying 1 record' ]
+		run -1 mosaik-node retry spool o
 		run -1 mosaik-stream dismiss stream g 7
 		mosaik-stream dismiss stream g 0
 		mosaik-node dismiss spool
@@ -904,7 +904,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 @test "the counts of a producer's groups survive its crash, and the loss of their offsets" {
 	daemon hub
 	eventually is_healthy
-	producer plain --retry 1 --follow spool
+	producer plain --retry 1 --undelivered letters --follow spool
 	echo bad | enqueue plain spool
 	run mosaik-consume --as g -c 1 spool -- false
 	eventually compgen -G 'plain/*/group-losses'

@@ -36,12 +36,13 @@ enum counter {
 	REDELIVERIES,
 	IMPORTS,
 	RAW_INPUTS,
+	RETRIES,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"ended runs", "stops", "timeouts", "waits without a consumer",
 	"invalid inputs", "I/O errors", "refusals", "crashes", "full disks", "reported losses", "batches left at a close",
-	"dead letters", "redeliveries", "imported records", "complete raw inputs"};
+	"dead letters", "redeliveries", "imported records", "complete raw inputs", "retries of kept records"};
 
 struct fate {
 	bool is_synced;
@@ -70,6 +71,7 @@ struct world {
 	uint64_t *count;
 	const char *failure;
 	bool is_verbose, is_durable, is_group, keeps_letters, is_raw;
+	bool keeps_failed; /* some records fail until the faults end, and the journal has to keep them */
 	bool is_calm, is_complete;
 	uint64_t capacity; /* bytes of the disk while no other program fills it */
 	uint64_t taken, read, available; /* positions in the pipe, ascending */
@@ -177,7 +179,8 @@ static void check_close(struct world *world, const struct publisher_closed *clos
 	world->count[LOSSES] += gone > 0;
 	expect(world, world->sim->now <= run->close_by, "the publisher closes after its deadline", 0);
 	expect(world, gone <= outcome.lost, "lost records are not reported", gone);
-	expect(world, unfinished <= outcome.unprocessed + world->filtered, "unprocessed records are not reported", unfinished);
+	expect(world, unfinished <= outcome.unprocessed + outcome.kept + world->filtered,
+		"unprocessed records are not reported", unfinished);
 	if (world->is_durable) {
 		expect(world, gone == outcome.lost, "stored records are reported as lost", outcome.lost);
 		expect(world, gone == 0 || run->may_lose, "a stop loses records although the disk works", gone);
@@ -352,7 +355,7 @@ static void start_run(struct world *world)
 	struct producer_options producer = {.max_stall = 20000,
 		.allows_pauses = true,
 		.linger = 2000,
-		.tries_max = world->keeps_letters ? 2 : 0,
+		.tries_max = world->keeps_letters ? 2 : world->keeps_failed,
 		.tell_undelivered = world->keeps_letters};
 	struct publisher_options options = {.ops = &ops,
 		.self = world,
@@ -470,7 +473,8 @@ static void consume(struct world *world, struct node *node, const struct streams
 	trace(world, "received up to offset", fact->sequence + fact->count);
 	for (uint64_t offset = fact->sequence; records_next(&rest, &record); offset++) {
 		uint32_t number = bytes_get_be32(record.data);
-		bool fails = world->is_group && world->keeps_letters && number % 16 == 7;
+		bool fails = world->is_group && (world->keeps_letters || (world->keeps_failed && !world->is_calm)) &&
+			number % 16 == 7;
 
 		check_delivery(world, offset, number, offset < fact->again);
 		world->fate[number].is_processed = !fails;
@@ -637,6 +641,8 @@ static void settle(struct world *world)
 	while (!world->is_complete && !world->failure && sim->now < until) {
 		start(world, READER);
 		start(world, SOURCE);
+		if (world->keeps_failed && world->run)
+			world->count[RETRIES] += producer_retry_group(world->run->publisher.spool.producer, &group);
 		sim_run_until(sim, sim->now + 500);
 	}
 	expect(world, world->is_complete, "the stream does not complete after the faults", count_unfinished(world));
@@ -677,6 +683,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	world.is_durable = below(&world, 4) > 0;
 	world.is_group = below(&world, 3) > 0;
 	world.keeps_letters = below(&world, 2) == 0;
+	world.keeps_failed = world.is_durable && world.is_group && !world.keeps_letters && seed % 5 < 2;
 	world.journal.capacity = world.capacity = below(&world, 3) == 0 ? 1u << 30 : 40000 + below(&world, 40000);
 	trace(&world, "journal", world.is_durable);
 	trace(&world, "consumer group", world.is_group);

@@ -93,7 +93,8 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	case PRODUCER_FILTERED_RELEASED:
 	case PRODUCER_BACKLOG_RELEASED:
 	case PRODUCER_UNANSWERED:
-	case PRODUCER_FILTER_CHANGED:
+	case PRODUCER_KEPT:
+	case PRODUCER_AWAITS_SLOW:
 	case PRODUCER_BLOCKED:
 	case PRODUCER_FORGOT:
 	case PRODUCER_LOST:

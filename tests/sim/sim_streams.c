@@ -555,7 +555,8 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case PRODUCER_FILTERED_RELEASED:
 	case PRODUCER_BACKLOG_RELEASED:
 	case PRODUCER_UNANSWERED:
-	case PRODUCER_FILTER_CHANGED:
+	case PRODUCER_KEPT:
+	case PRODUCER_AWAITS_SLOW:
 	case PRODUCER_BLOCKED:
 	case PRODUCER_ANSWER:
 	case PRODUCER_ANSWERED:

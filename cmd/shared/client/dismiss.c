@@ -190,7 +190,7 @@ static int dismiss(struct dismiss_run *run)
 			run->request.group, run->request.name);
 	else if (run->replicated == 0)
 		warn("no %s of '%s'; 'mosaik status' names the remedy for each problem",
-			run->request.retries ? "running producer reports a blocked key" : "node reports a loss or an absence",
+			run->request.retries ? "running producer keeps a failed record" : "node reports a loss or an absence",
 			run->request.name);
 	return silent > 0 ? EXIT_UNAVAILABLE : EXIT_NO;
 }

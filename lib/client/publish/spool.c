@@ -389,6 +389,18 @@ static void note_error(struct spool *spool, int error)
 	spool->notify(spool->listener, (struct spool_notice){SPOOL_NOTICE_FAILED, .error = error});
 }
 
+static struct spool_notice describe_full(const struct spool *spool, msec now)
+{
+	struct spool_notice notice = {SPOOL_NOTICE_FULL, .offset = UINT64_MAX};
+	struct group_backlog group = {.crew = NULL};
+
+	while (spool->rule == DELETE_FINISHED && producer_next_backlog(spool->producer, now, &group))
+		if (!id_is_zero(&group.name) && group.records + group.kept > 0 && group.first_needed < notice.offset)
+			notice = (struct spool_notice){SPOOL_NOTICE_FULL, .group = group.name, .label = group.label,
+				.offset = group.first_needed};
+	return notice;
+}
+
 static void warn_if_full(struct spool *spool, msec now)
 {
 	bool is_new = spool_is_full(spool) && !spool->was_full;
@@ -396,7 +408,7 @@ static void warn_if_full(struct spool *spool, msec now)
 	spool->was_full = spool_is_full(spool);
 	if (!is_new || now < spool->full_quiet_until)
 		return;
-	spool->notify(spool->listener, (struct spool_notice){.kind = SPOOL_NOTICE_FULL});
+	spool->notify(spool->listener, describe_full(spool, now));
 	spool->full_quiet_until = now + FULL_WARNING_EVERY;
 }
 

@@ -135,6 +135,7 @@ static void update_spool(struct spool_holders *holders, msec now, const struct s
 		row.detail = bytes_of(NULL, 0);
 	if (holders->spool->producer)
 		row.groups = holders_group_totals(holders->spool->producer, now);
+	row.kept = row.groups.kept;
 	spool_losses_store_groups(holders->losses, row.groups);
 	row.lost = holders->losses->records.count;
 	row.damaged_files = holders->losses->damaged_files;

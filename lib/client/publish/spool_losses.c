@@ -164,7 +164,8 @@ bool spool_losses_store(struct spool_losses *losses, struct loss_tally *tally)
 
 void spool_losses_store_groups(struct spool_losses *losses, struct group_totals totals)
 {
-	losses->of_groups_now = totals.lost + totals.failed - u64_min(totals.blocked, totals.failed); /* blocked records stay */
+	/* Blocked and kept records are still in the journal. */
+	losses->of_groups_now = totals.lost + u64_less(totals.failed, totals.blocked + totals.kept);
 	if (!losses->defer)
 		write_groups(losses);
 	else if (losses->of_groups_now != losses->of_groups)

@@ -63,10 +63,13 @@ static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 	sum->in_flight += row->in_flight;
 	sum->failed += row->failed;
 	sum->blocked += row->blocked;
+	sum->kept += row->kept;
 	if (row->stall != STALL_NONE)
 		sum->stall = row->stall;
-	if (row->delay.kind > sum->delay.kind)
+	if (row->delay.kind > sum->delay.kind) {
 		sum->delay = row->delay;
+		sum->awaited = row->awaited;
+	}
 	sum->is_archive &= row->is_archive;
 	if (row->members > sum->members)
 		sum->members = row->members;
@@ -124,7 +127,9 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.lost = holders_remaining(&counts).lost,
 		.blocked = counts.blocked,
 		.damaged_files = u64_min(item->damaged_files, holders_remaining(&counts).lost),
+		.kept = u64_min(item->kept, holders_remaining(&counts).failed),
 		.delay = item->delay,
+		.awaited = item->awaited,
 		.sync_time = item->sync_time,
 		.kind = item->kind < BACKLOG_KINDS ? (enum backlog_kind)item->kind : BACKLOG_SPOOL,
 		.stall = item->stall < STALL_KINDS ? (enum backlog_stall)item->stall : STALL_OTHER,
@@ -215,7 +220,7 @@ static void mark_replaced(struct backlog_row *rows, size_t count)
 		if (row->kind == BACKLOG_FILE ? row->fate == FATE_LEFT : row->fate == FATE_VANISHED || row->records > 0)
 			row->fate = FATE_REPLACED;
 		row->failed -= u64_min(row->blocked, row->failed); /* no record is left to retry */
-		row->blocked = 0;
+		row->blocked = row->kept = 0;
 	}
 }
 

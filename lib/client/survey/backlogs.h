@@ -18,12 +18,14 @@ struct backlog_row {
 	msec oldest_age; /* negative: unknown */
 	bool is_archive;
 	uint64_t lost, blocked;
+	uint64_t kept; /* of `failed`: still in a producer's journal */
 	uint64_t damaged_files; /* at most `lost` */
 	msec sync_time;
 	uint64_t retrying; /* jobs of a queue; `records` includes them */
 	enum backlog_kind kind;
 	enum backlog_stall stall;
 	struct group_delay delay;
+	struct id awaited; /* the consumer of DELAY_SLOW_CONSUMER */
 	enum report_fate fate;
 	uint64_t version, epoch;
 	struct holder_counts dismissed; /* `lost` and `failed` do not include these */

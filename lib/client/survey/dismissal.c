@@ -42,7 +42,7 @@ enum dismissal_choice dismissal_of_backlog(const struct overview *overview, stru
 		return DISMISSAL_SKIP;
 	if (row->kind == BACKLOG_GROUP && node && node->is_replica)
 		return DISMISSAL_REPLICATED;
-	if (request.retries && (row->kind != BACKLOG_GROUP || row->blocked == 0))
+	if (request.retries && (row->kind != BACKLOG_GROUP || (row->blocked == 0 && row->kept == 0)))
 		return DISMISSAL_SKIP;
 	row = newest_copy(&overview->backlogs, row);
 	*out = (struct report_dismissal){.subject = row->stream,

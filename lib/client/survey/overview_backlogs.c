@@ -25,6 +25,10 @@ static const struct problem_kind forgotten = {"lost", OVERVIEW_DEGRADED,
 	"check that disk, look for losses in the logs, and then " ROW_DISMISS};
 static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
 	"read the producer's log and any --undelivered file, and then " ROW_DISMISS};
+static const struct problem_kind kept = {"failed", OVERVIEW_DEGRADED,
+	"run 'mosaik node retry STREAM GROUP', or delete them with 'mosaik node dismiss STREAM GROUP'"};
+static const struct problem_kind kept_stopped = {"failed", OVERVIEW_DEGRADED,
+	"start its producer with --follow and run 'mosaik node retry STREAM', or to delete them, " ROW_DISMISS};
 static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
 	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISMISS};
 static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
@@ -43,6 +47,9 @@ static const struct problem_kind no_progress = {"no-progress", OVERVIEW_HEALTHY,
 	"unless a record takes that long, check its members; --job-timeout stops a hung command"};
 static const struct problem_kind key_limit = {"key-limit", OVERVIEW_HEALTHY,
 	"find out why that record does not finish; --job-timeout stops a hung command"};
+static const struct problem_kind failed_limit = {"failed-limit", OVERVIEW_HEALTHY, "retry or dismiss them"};
+static const struct problem_kind slow_consumer = {"slow-consumer", OVERVIEW_HEALTHY,
+	"check its command or output, or stop it; the producer's --max-stall limits this wait"};
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
 	"start it again, or if it is gone for good, " ROW_DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
@@ -226,7 +233,11 @@ static void judge_losses(struct overview *overview, const struct backlog_row *ro
 				: row->kind == BACKLOG_GROUP ? &blocked
 							     : &blocked_stopped,
 			"%s has %" PRIu64 " key%s blocked by a failed record", subject, row->blocked, plural(row->blocked));
-	if (is_positive(row->failed) && row->failed > row->blocked)
+	if (row->kept > 0)
+		overview_add_problem(overview, row->kind == BACKLOG_GROUP ? &kept : &kept_stopped,
+			"%s has %" PRIu64 " failed record%s, which hold%s space in the journal", subject, row->failed,
+			plural(row->failed), row->failed == 1 ? "s" : "");
+	else if (is_positive(row->failed) && row->failed > row->blocked)
 		overview_add_problem(overview,
 			is_queue                ? &failed_jobs
 				: is_replicated ? &failed_replicated
@@ -242,8 +253,21 @@ static void note_stop(struct overview *overview, const struct backlog_row *row, 
 	overview->note[overview->notes - 1].is_routine = backlogs_is_routine(row);
 }
 
-static void note_delay(struct overview *overview, const struct group_delay *delay, const char *subject, const char *waiting)
+static void note_slow_consumer(struct overview *overview, const struct backlog_row *row, const char *subject)
 {
+	const struct overview_node *node = id_table_get(&overview->nodes, &row->awaited);
+	const char *host = node ? node->host : "";
+	char peer[ID_SHORT_SIZE];
+
+	id_format_short(&row->awaited, peer);
+	overview_add_problem(overview, &slow_consumer, "%s has waited %" PRIu64 " s for consumer %s%s%s", subject,
+		row->delay.amount, peer, host[0] ? " on " : "", host);
+}
+
+static void note_delay(struct overview *overview, const struct backlog_row *row, const char *subject, const char *waiting)
+{
+	const struct group_delay *delay = &row->delay;
+
 	if (delay->kind == DELAY_NO_PROGRESS)
 		overview_add_problem(overview, &no_progress,
 			"%s has made no progress for %" PRIu64 " s at record %" PRIu64 "%s", subject, delay->amount,
@@ -255,6 +279,12 @@ static void note_delay(struct overview *overview, const struct group_delay *dela
 		overview_add_problem(overview, &key_limit,
 			"%s runs no other key, because the key of record %" PRIu64 " fills its limit with %" PRIu64 " records",
 			subject, delay->offset, delay->amount);
+	else if (delay->kind == DELAY_FAILED_LIMIT)
+		overview_add_problem(overview, &failed_limit,
+			"%s gets no records, because %" PRIu64 " failed ones fill its limit%s", subject, delay->amount,
+			waiting);
+	else if (delay->kind == DELAY_SLOW_CONSUMER)
+		note_slow_consumer(overview, row, subject);
 }
 
 static void judge_progress(struct overview *overview, const struct backlog_row *row, const char *subject)
@@ -290,7 +320,7 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 		row->oldest_age >= UNREAD_AFTER)
 		overview_add_problem(overview, &no_consumer, "%s has no consumer%s", subject, waiting);
 	else
-		note_delay(overview, &row->delay, subject, waiting);
+		note_delay(overview, row, subject, waiting);
 }
 
 void overview_judge_backlogs(struct overview *overview)

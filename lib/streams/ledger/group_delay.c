@@ -30,6 +30,8 @@ struct group_delay group_delay_judge(const struct account *account, msec now, co
 
 	if (account->presence != PRESENCE_CONNECTED)
 		return (struct group_delay){.kind = DELAY_NONE};
+	if (load->is_full && account_kept(account) > 0 && account_kept(account) == account->open_count)
+		return (struct group_delay){DELAY_FAILED_LIMIT, account->cursor, account->open_count};
 	if (load->is_full && account->mode.order == ORDER_BY_KEY && account->keys.queues.count == 1 &&
 		(account->blocked > 0 || has_waited(timer, now, GROUP_DELAY_KEY_AFTER)))
 		return (struct group_delay){DELAY_KEY_LIMIT, account_offset(account), account->open_count};

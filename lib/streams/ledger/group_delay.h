@@ -19,12 +19,19 @@
 struct account;
 
 /* Reports carry these numbers. If several kinds apply, the highest is reported. */
-enum group_delay_kind { DELAY_NONE, DELAY_NO_PROGRESS, DELAY_RETRYING, DELAY_KEY_LIMIT };
+enum group_delay_kind {
+	DELAY_NONE,
+	DELAY_NO_PROGRESS,
+	DELAY_RETRYING,
+	DELAY_KEY_LIMIT,
+	DELAY_FAILED_LIMIT, /* kept records fill the group */
+	DELAY_SLOW_CONSUMER /* the producer waits for a paused consumer, plain or not; group_delay_judge never returns it */
+};
 
 struct group_delay {
 	uint64_t kind; /* enum group_delay_kind */
 	uint64_t offset; /* of the record that causes it */
-	uint64_t amount; /* NO_PROGRESS: seconds. RETRYING: failed attempts. KEY_LIMIT: records of the key */
+	uint64_t amount; /* NO_PROGRESS, SLOW_CONSUMER: seconds. RETRYING: failed attempts. The limits: records */
 };
 
 struct group_delay_timer { /* starts zeroed */

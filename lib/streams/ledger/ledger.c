@@ -49,12 +49,20 @@ void account_lose(struct account *account, uint64_t count)
 
 uint64_t account_offset(const struct account *account)
 {
+	LIST_EACH (node, &account->open)
+		if (!account_keeps(account, open_record_of(node)))
+			return open_record_of(node)->offset;
+	return account->cursor;
+}
+
+uint64_t account_first_needed(const struct account *account)
+{
 	return account->open_count > 0 ? open_record_of(account->open.next)->offset : account->cursor;
 }
 
 uint64_t account_backlog(const struct account *account, uint64_t next)
 {
-	return account->open_count + (next - account->cursor);
+	return account->open_count - account_kept(account) + (next - account->cursor);
 }
 
 static void add_content(struct account *account, struct open_record *record)
@@ -154,20 +162,23 @@ static void finish_all(struct account *account)
 		account_finish(account, open_record_of(node));
 }
 
-/* Open records are usually consecutive, so the walk ends as soon as the rest are. Periodic passes over millions of them would
- * leave no time for their delivery. */
+/* Omits kept records. Open records are usually consecutive, so the walk ends as soon as the rest are. Periodic passes over
+ * millions of them would leave no time for their delivery. */
 static void add_open(const struct account *account, struct ranges *set)
 {
-	size_t left = account->open_count;
+	uint64_t left = account->open_count, kept = account_kept(account);
 
 	LIST_EACH (node, &account->open) {
 		uint64_t offset = open_record_of(node)->offset, end = open_record_of(account->open.prev)->offset + 1;
 
-		if (end - offset == left--) {
+		if (end - offset == left-- && kept == 0) {
 			ranges_add(set, offset, end);
 			return;
 		}
-		ranges_add(set, offset, offset + 1);
+		if (account_keeps(account, open_record_of(node)))
+			kept--;
+		else
+			ranges_add(set, offset, offset + 1);
 	}
 }
 
@@ -301,14 +312,6 @@ void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offs
 	raise_to(&account->exposed, account->cursor);
 	account->first = account->cursor = offset;
 	account->missed = account->criteria_from = 0;
-}
-
-void ledger_end_criteria(struct ledger *ledger, struct account *account)
-{
-	add_passed(ledger, account);
-	account->first = account_offset(account);
-	if (account->criteria != NULL)
-		account->criteria_from = account->cursor;
 }
 
 /* ---- derived sets ---- */

@@ -11,6 +11,9 @@
  * group's cursor is the next record to deliver for the first time. A record before the cursor stays open until a member
  * acknowledges it, or until it is dead-lettered or counted as lost.
  *
+ * A failed record that waits for an operator stays open too. In an ordered group it is unfinished, because its key cannot
+ * continue. In any other group it is *kept*: the group is done with it, but a spool must not delete it.
+ *
  * When an account is closed, the ledger keeps what it finished in sets of offsets. A record is
  *
  *      acknowledged   if a reader without a filter is done with it; this makes it safe to drop for an absent group
@@ -35,10 +38,10 @@
 #define LEDGER_OPEN_MAX 65536 /* open records per group; at this limit, its cursor stops advancing */
 #define LEDGER_INLINE_MAX 128 /* bytes; a copy of at most this size is part of its open record, and cannot be dropped */
 
-/* In an ordered group, a record that has used up its attempts stays open, and blocks its key. */
+/* The state of an open record that has used up its attempts. */
 enum record_block {
 	BLOCK_NONE,
-	BLOCK_ACTIVE,
+	BLOCK_ACTIVE, /* it blocks its key, or is kept */
 	BLOCK_DISMISSED /* by an operator: it is dead-lettered next */
 };
 
@@ -100,7 +103,7 @@ struct account {
 	size_t open_bytes; /* the sum of their sizes */
 	size_t inline_bytes, loaded_bytes; /* of these: the copies in `own`, and in `loaded` */
 	uint64_t exposed; /* records before this offset are marked when they are delivered */
-	uint64_t criteria_from; /* records before this offset may have been left out by an earlier filter */
+	uint64_t criteria_from; /* records before this offset may have been left out by a filter that 0.7 replaced */
 	uint64_t failed; /* records that reached the retry limit, until an operator dismisses the count */
 	uint64_t missed; /* records dropped before delivery and not yet reported to a member */
 	uint64_t lost; /* records dropped before the group finished them, until an operator dismisses the count */
@@ -114,6 +117,16 @@ static inline struct account *account_of(struct list *node)
 static inline struct open_record *open_record_of(struct list *node)
 {
 	return LIST_OF(node, struct open_record, place);
+}
+
+static inline uint64_t account_kept(const struct account *account)
+{
+	return account->mode.order == ORDER_NONE ? account->blocked : 0;
+}
+
+static inline bool account_keeps(const struct account *account, const struct open_record *record)
+{
+	return account->mode.order == ORDER_NONE && record->block == BLOCK_ACTIVE;
 }
 
 /* Whether the record gets no more attempts. stream_max: the limit for a group without its own; 0: none. */
@@ -163,13 +176,12 @@ void ledger_close_account(struct ledger *ledger, struct account *account);
 struct account *ledger_find_group(const struct ledger *ledger, const struct id *name); /* NULL: unknown */
 /* Moves a group to `offset` and frees its open records. Records that it skips count as finished. */
 void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset);
-/* Call it before a group's filter changes, so that no record that it has passed counts as passed under the next filter. */
-void ledger_end_criteria(struct ledger *ledger, struct account *account);
 
 void account_set_criteria(struct account *account, const struct criteria *criteria); /* copied */
 void account_set_label(struct account *account, struct bytes label); /* copied; empty: unchanged */
 void account_lose(struct account *account, uint64_t count); /* adds to `missed` and `lost` */
 uint64_t account_offset(const struct account *account); /* its first unfinished record */
+uint64_t account_first_needed(const struct account *account); /* the same, or an earlier kept record */
 uint64_t account_backlog(const struct account *account, uint64_t next); /* its unfinished records */
 
 /* Opens a record above all open ones. encoded: copied; it may be empty. */

@@ -13,7 +13,8 @@
  *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
- *   marked   0: no, 1: yes, 2: yes, and it is retried alone, 3: it blocks its key, 4: that block is dismissed
+ *   marked   0: no, 1: yes, 2: yes, and it is retried alone, 3: it blocks its key or is kept, 4: it is dismissed
+ *            Without an order, version 0.7 reads 3 and 4 as 1. Such records have 0 attempts, or it would drop them unsent.
  *            Version 0.4 ignores a run with the count 0. With the status 0, its holder is the number of lost records.
  *            With a status of 1 to 8, its holder has that many further bytes of the stored mode (group_mode.h)
  *
@@ -99,6 +100,11 @@ static void put_mode(struct buffer *runs, const struct account *group)
 	buffer_fini(&mode);
 }
 
+static uint32_t attempts_to_store(const struct account *group, const struct open_record *record)
+{
+	return group->mode.order == ORDER_NONE && record->block != BLOCK_NONE ? 0 : record->attempts;
+}
+
 static void put_open(struct buffer *out, const struct account *group)
 {
 	const struct open_record *last = NULL;
@@ -117,7 +123,7 @@ static void put_open(struct buffer *out, const struct account *group)
 			bytes_put_be64(run, record->offset);
 			bytes_put_be64(run + 8, record->holder);
 			bytes_put_be32(run + 16, 1);
-			bytes_put_be32(run + 20, record->attempts);
+			bytes_put_be32(run + 20, attempts_to_store(group, record));
 			run[24] = record->status;
 			run[25] = record->is_suspect || record->block != BLOCK_NONE ? (uint8_t)(MARKED_SUSPECT + record->block)
 										    : record->is_marked;
@@ -351,7 +357,7 @@ static void get_open(struct cbor *in, struct account *group)
 			record->status = run[24];
 			record->is_marked = run[25] != 0;
 			record->is_suspect = run[25] == MARKED_SUSPECT;
-			if (group->mode.order != ORDER_NONE && run[25] > MARKED_SUSPECT)
+			if (run[25] > MARKED_SUSPECT)
 				account_set_block(group, record,
 					run[25] == MARKED_SUSPECT + BLOCK_DISMISSED ? BLOCK_DISMISSED : BLOCK_ACTIVE);
 		}

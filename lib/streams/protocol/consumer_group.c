@@ -195,6 +195,8 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 		struct open_record *record = open_record_of(open);
 
 		list_append(&crew->unloaded, &record->queue);
+		if (account_keeps(account, record) && !crew_keeps_failed(crew))
+			account_set_block(account, record, BLOCK_DISMISSED); /* this run stores dead letters */
 		if (record->holder != 0 && !crew_is_ordered(crew))
 			crew->reclaim_until = now + RECLAIM_WITHIN;
 	}
@@ -238,7 +240,7 @@ void crews_give_up(struct producer *producer)
 
 /* ---- members ---- */
 
-enum error crew_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish)
+enum error crew_refusal(const struct producer *producer, const struct wish *wish)
 {
 	const struct crew *crew = wish->room > 0 ? crew_find(producer, &wish->name) : NULL;
 
@@ -246,19 +248,10 @@ enum error crew_refusal(const struct producer *producer, const struct stream_lin
 		return ERROR_NOT_ALLOWED;
 	if (crew == NULL)
 		return OK;
+	/* Another filter would finish the backlog without delivering it. */
 	bool has_same_filter = criteria_equal(crew->account->criteria, wish->criteria);
 
-	if (has_same_filter && group_mode_has_same_order(&crew->account->mode, &wish->mode))
-		return OK;
-	/* Every election empties the groups of a replicated stream, so their filters are fixed. */
-	if (producer->options.is_leader || wish->mode.order != ORDER_NONE)
-		return ERROR_CONFLICT;
-	/* An older version reads the same conditions as another filter, which would skip the backlog. */
-	uint64_t skills = link->skills | criteria_needs(criteria_bytes(wish->criteria));
-
-	if (crew_is_ordered(crew) || (criteria_needs(criteria_bytes(crew->account->criteria)) & ~skills) != 0)
-		return link->skills & SKILL_ORDER ? ERROR_CONFLICT : ERROR_NOT_ALLOWED;
-	return crew->workers == 0 ? OK : ERROR_NOT_ALLOWED;
+	return has_same_filter && group_mode_has_same_order(&crew->account->mode, &wish->mode) ? OK : ERROR_CONFLICT;
 }
 
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish)
@@ -288,30 +281,6 @@ static struct crew *create_group(const struct subscription *worker, msec now, co
 	return crew;
 }
 
-/* The first member of an empty group sets the filter. Open records that do not match it are finished. */
-static void change_criteria(struct crew *crew, const struct criteria *criteria)
-{
-	uint64_t backlog = account_backlog(crew->account, crew->producer->next);
-
-	if (criteria != NULL && backlog > 0) {
-		struct streams_fact *fact = producer_put_fact(crew->producer, PRODUCER_FILTER_CHANGED);
-
-		fact->group = crew->account->name;
-		fact->untaken = backlog;
-	}
-	if (crew->producer->past != NULL)
-		ledger_end_criteria(&crew->producer->ledger, crew->account);
-	account_set_criteria(crew->account, criteria);
-	crew->survey = (struct field_survey){.records = 0};
-	LIST_EACH_SAFE (node, after, &crew->account->open) {
-		struct open_record *open = open_record_of(node);
-		struct bytes rest = open->encoded, record;
-
-		if (records_next(&rest, &record) && !criteria_match(criteria, record))
-			account_finish(crew->account, open);
-	}
-}
-
 void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 {
 	struct producer *producer = worker->producer;
@@ -324,8 +293,6 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 		list_move(&producer->crews, &crew->place);
 		producer->absent_count--;
 	}
-	if (!criteria_equal(crew->account->criteria, worker->criteria))
-		change_criteria(crew, worker->criteria);
 	crew->account->presence = PRESENCE_CONNECTED;
 	account_set_label(crew->account, bytes_of_text(wish->label));
 	if (wish->mode.attempts > 0)

@@ -12,7 +12,8 @@
  * record that ran alone. A member that reconnects gets its own records back first: it may still be processing them, or have
  * their results.
  *
- * In an ordered group, a record is ready only if ledger/key_queues.h allows it, and is blocked instead of dead.
+ * In an ordered group, a record is ready only if ledger/key_queues.h allows it, and is blocked instead of dead. So is a
+ * record of any group if the producer has a journal and stores no dead letters.
  */
 #include "streams/protocol/streams_internal.h"
 
@@ -68,7 +69,7 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 		return;
 	}
 	if (is_exhausted(crew, record)) {
-		if (crew_is_ordered(crew) && record->block != BLOCK_DISMISSED)
+		if (crew_keeps_failed(crew) || (crew_is_ordered(crew) && record->block != BLOCK_DISMISSED))
 			crew_block(crew, record);
 		else if (crew->producer->options.is_leader)
 			crew_note_failed(crew, record);

@@ -1,5 +1,6 @@
 /*
- * consumer_group_failures.c - what a consumer group does after failures: blocked keys, and the return of a sole member.
+ * consumer_group_failures.c - what a consumer group does after failures: blocked keys, kept records, and the return of a sole
+ * member.
  */
 #include "streams/protocol/streams_internal.h"
 
@@ -7,17 +8,20 @@
 
 #define PREDECESSOR_WITHIN 5000 /* msec for a member to answer a probe, or for its link to end */
 
-/* ---- blocked keys ---- */
+/* ---- blocked keys and kept records ---- */
 
 void crew_block(struct crew *crew, struct open_record *record)
 {
 	if (record->block == BLOCK_NONE) {
-		struct streams_fact *fact = producer_put_fact(crew->producer, PRODUCER_BLOCKED);
+		struct streams_fact *fact = producer_put_fact(crew->producer,
+			crew_is_ordered(crew) ? PRODUCER_BLOCKED : PRODUCER_KEPT);
 
 		fact->group = crew->account->name;
 		fact->sequence = record->offset;
 		fact->attempts = record->attempts;
 	}
+	if (!crew_is_ordered(crew))
+		record->holder = 0; /* or its member would get it back after a reconnect */
 	account_set_block(crew->account, record, BLOCK_ACTIVE);
 	list_append(&crew->blocked, &record->queue);
 }
@@ -37,7 +41,7 @@ struct group_standing crew_standing(const struct crew *crew)
 	return standing;
 }
 
-/* Changes up to `max` blocking records, the oldest first, and returns their number. */
+/* Changes up to `max` blocking or kept records, the oldest first, and returns their number. */
 static uint64_t unblock(struct crew *crew, enum record_block block, uint64_t max)
 {
 	uint64_t count = 0;
@@ -48,6 +52,10 @@ static uint64_t unblock(struct crew *crew, enum record_block block, uint64_t max
 		if (record->block != BLOCK_ACTIVE || count == max)
 			continue;
 		count++;
+		if (block == BLOCK_DISMISSED && crew_keeps_failed(crew)) {
+			account_finish(crew->account, record);
+			continue;
+		}
 		account_set_block(crew->account, record, block);
 		if (block == BLOCK_NONE)
 			record->attempts = 0;
@@ -65,9 +73,11 @@ void producer_dismiss(struct producer *producer, const struct id *group, uint64_
 
 	if (crew == NULL || producer->options.is_leader)
 		return;
+	uint64_t counted = u64_min(failed, crew->account->failed);
+
 	crew->account->lost -= u64_min(lost, crew->account->lost);
-	crew->account->failed -= u64_min(failed, crew->account->failed);
-	(void)unblock(crew, BLOCK_DISMISSED, failed);
+	crew->account->failed -= counted;
+	(void)unblock(crew, BLOCK_DISMISSED, failed - counted);
 }
 
 uint64_t producer_retry_group(struct producer *producer, const struct id *group)

@@ -181,11 +181,30 @@ static void report_expired(struct crew *crew)
 	crew->expired_reported = crew->expired;
 }
 
+/* A kept record is never delivered by itself, so its copy would fill the group forever. Returns the number that expire. */
+static uint64_t expire_kept(struct crew *crew)
+{
+	struct account *account = crew->account;
+	uint64_t count = 0;
+
+	LIST_EACH_SAFE (node, after, &account->open) {
+		if (account_kept(account) == 0 || open_record_of(node)->offset >= crew->producer->ledger.first)
+			break;
+		if (account_keeps(account, open_record_of(node))) {
+			account_finish(account, open_record_of(node));
+			count++;
+		}
+	}
+	account_lose(account, count);
+	return count;
+}
+
 /* Retention can drop records with every write, so a report waits until the total has doubled. */
 void crews_expire(struct producer *producer)
 {
 	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
 		crew->expired += skip(crew, (struct range){0, producer->ledger.first});
+		crew->expired += expire_kept(crew);
 		if (crew->expired >= 2 * crew->expired_reported)
 			report_expired(crew);
 	}

@@ -106,6 +106,8 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 		.expired = producer->ledger.expired};
 	uint64_t stranded = count_stranded(&producer->ledger, &outcome.held_for_absent);
 
+	LIST_EACH (node, &producer->ledger.accounts)
+		outcome.kept += account_kept(account_of(node));
 	outcome.is_only_unsent = unwritten.retained > 0 && left.all + stranded == 0 && !outcome.lacks_acknowledgement;
 	if (producer->past != NULL)
 		outcome.unprocessed += left.all + stranded;
@@ -115,7 +117,7 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 		outcome.verdict = VERDICT_INCOMPLETE;
 	else if (outcome.lacks_acknowledgement || (is_unacknowledged && left.all > 0))
 		outcome.verdict = VERDICT_NO_CONSUMER;
-	else if (outcome.lost > 0 || left.all > left.of_groups || stranded > 0)
+	else if (outcome.lost > 0 || outcome.kept > 0 || left.all > left.of_groups || stranded > 0)
 		outcome.verdict = VERDICT_INCOMPLETE;
 	else
 		outcome.verdict = outcome.unprocessed > 0 ? VERDICT_NO_CONSUMER : VERDICT_COMPLETE;
@@ -190,7 +192,9 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.records = account_backlog(account, producer->next),
 		.in_flight = crew->held,
 		.failed = account->failed + account->blocked,
-		.blocked = account->blocked,
+		.blocked = account->blocked - account_kept(account),
+		.kept = account_kept(account),
+		.first_needed = account_first_needed(account),
 		.is_paused = crew_is_paused(crew),
 		.lost = account->lost,
 		.damaged = damaged_from(producer, account->cursor),
@@ -233,16 +237,43 @@ static struct group_backlog backlog_without_group(const struct producer *produce
 	return backlog;
 }
 
+/* Of the group's members, or of the plain consumers if it is NULL. Returns NULL if the producer waits for none of them. */
+static const struct subscription *longest_awaited(const struct producer *producer, const struct crew *crew)
+{
+	const struct subscription *longest = NULL;
+
+	TABLE_EACH (const struct subscription, subscription, &producer->subscriptions)
+		if (subscription->is_awaited && subscription->crew == crew &&
+			(longest == NULL || subscription->quiet_since < longest->quiet_since))
+			longest = subscription;
+	return longest;
+}
+
+static bool needs_plain_backlog(const struct producer *producer)
+{
+	return longest_awaited(producer, NULL) != NULL ||
+		(producer->past != NULL && producer->past->is_spool && producer_abandoned(producer).end > 0);
+}
+
+static void note_awaited(struct group_backlog *backlog, msec now, const struct subscription *awaited)
+{
+	if (awaited == NULL)
+		return;
+	backlog->awaited = awaited->link->peer;
+	backlog->delay = (struct group_delay){DELAY_SLOW_CONSUMER, account_offset(awaited->account),
+		(uint64_t)msec_max(now - awaited->quiet_since, 0) / 1000};
+}
+
 bool producer_next_backlog(const struct producer *producer, msec now, struct group_backlog *backlog)
 {
 	struct crew *crew = crew_after(producer, backlog->crew);
 
 	if (backlog->has_begun && backlog->crew == NULL)
 		return false;
-	if (backlog->has_begun && crew == NULL &&
-		(producer->past == NULL || !producer->past->is_spool || producer_abandoned(producer).end == 0))
+	if (backlog->has_begun && crew == NULL && !needs_plain_backlog(producer))
 		return false;
 	*backlog = crew != NULL ? backlog_of_group(crew, now) : backlog_without_group(producer, now);
+	note_awaited(backlog, now, longest_awaited(producer, crew));
 	backlog->crew = crew;
 	backlog->has_begun = true;
 	return true;

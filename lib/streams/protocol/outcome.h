@@ -8,7 +8,7 @@
 
 enum stream_verdict {
 	VERDICT_COMPLETE,   /* every record is finished or exempt */
-	VERDICT_INCOMPLETE, /* records were lost, damaged or missed */
+	VERDICT_INCOMPLETE, /* records were lost, damaged or missed, or are kept as failed */
 	VERDICT_NO_CONSUMER /* records are left because no consumer connected, or none acknowledged the end */
 };
 
@@ -25,13 +25,14 @@ struct stream_outcome {
 	uint64_t unprocessed;         /* on the disk for the next start */
 	uint64_t lost;                /* including damaged records; one that two groups lose counts twice */
 	uint64_t damaged;
+	uint64_t kept;                /* failed, and on the disk until they are retried or dismissed; once for each group */
 	uint64_t missed_consumers;    /* plain consumers that were not sent all their records */
 	bool lacks_acknowledgement;   /* the last consumer failed or disappeared before it acknowledged the end */
-	bool is_only_unsent;          /* only records that arrived after the end are unprocessed, so no consumer was missing */
+	bool is_only_unsent; /* only records that arrived after the end are unprocessed, so no consumer was missing */
 	/* These do not affect the verdict. */
-	uint64_t left_by_choice;      /* by plain consumers that stopped voluntarily; retained if the producer has retention */
-	uint64_t held_for_absent;     /* left by absent plain consumers, and only filtered out by other readers */
-	uint64_t expired;             /* dropped by retention before any reader finished them */
+	uint64_t left_by_choice; /* by plain consumers that stopped voluntarily; retained if the producer has retention */
+	uint64_t held_for_absent; /* left by absent plain consumers, and only filtered out by other readers */
+	uint64_t expired; /* dropped by retention before any reader finished them */
 };
 
 /* The result is final after producer_shut_down and the last producer_dead_letters_stored. */

@@ -8,6 +8,17 @@
 
 #include "core/base/minmax.h"
 
+static void remove_kept(const struct account *account, struct ranges *set)
+{
+	struct ranges kept = {.range = NULL};
+
+	LIST_EACH (node, &account->open)
+		if (account_keeps(account, open_record_of(node)))
+			ranges_add(&kept, open_record_of(node)->offset, open_record_of(node)->offset + 1);
+	ranges_subtract(set, &kept);
+	ranges_fini(&kept);
+}
+
 /* A group finishes records out of order. */
 static void find_finished(const struct ledger *ledger, uint64_t first, struct ranges *out)
 {
@@ -20,17 +31,18 @@ static void find_finished(const struct ledger *ledger, uint64_t first, struct ra
 		ranges_add(&waiting, first, ledger->next);
 		ranges_subtract(&waiting, &done);
 		ranges_subtract(out, &waiting);
+		remove_kept(account_of(node), out);
 		ranges_fini(&done);
 		ranges_fini(&waiting);
 	}
 }
 
-/* By default, it starts at the first record that some reader has yet to process. */
+/* By default, it starts at the first record that some reader has yet to process, or that is kept as failed. */
 struct beginning peek_begin(struct subscription *peeker, msec now, const struct wish *wish)
 {
 	const struct producer *producer = peeker->producer;
 	const struct ledger *ledger = &producer->ledger;
-	uint64_t next = u64_min(ledger_lowest(ledger, PRESENCE_ABSENT), producer->next);
+	uint64_t next = producer->next;
 
 	if (producer->options.is_leader)
 		return leader_start_offset(producer, wish);
@@ -38,6 +50,8 @@ struct beginning peek_begin(struct subscription *peeker, msec now, const struct 
 		return (struct beginning){.next = u64_max(wish->reader.next, producer_first(producer))};
 	if (wish->from.kind != ORIGIN_USUAL)
 		return start_offset_choose(peeker, now, wish);
+	LIST_EACH (node, &ledger->accounts)
+		next = u64_min(next, account_first_needed(account_of(node)));
 	if (producer->options.keep > 0)
 		next = u64_min(next, ledger_first_unfinished(ledger));
 	if (producer->past != NULL)

@@ -73,17 +73,13 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 /* Returns the first offset that a spool must retain for its accounts. */
 static uint64_t needed_by_accounts(const struct producer *producer)
 {
-	struct ranges only_copies = {.range = NULL};
-	uint64_t needed;
+	uint64_t needed = UINT64_MAX;
 
-	ledger_only_copies(&producer->ledger, PRESENCE_ABSENT, &only_copies);
-	needed = ranges_lowest(&only_copies, UINT64_MAX);
-	ranges_fini(&only_copies);
 	LIST_EACH (node, &producer->ledger.accounts) {
 		const struct account *account = account_of(node);
 
-		if (account->is_group ? account->presence != PRESENCE_ABSENT : producer->options.on_slow == SLOW_BLOCK)
-			needed = u64_min(needed, account_offset(account));
+		if (account->is_group || producer->options.on_slow == SLOW_BLOCK)
+			needed = u64_min(needed, account_first_needed(account));
 	}
 	return needed;
 }
@@ -94,7 +90,7 @@ static uint64_t wanted_by_readers(const struct ledger *ledger)
 	struct ranges held = {.range = NULL};
 
 	absent_readers_held(&ledger->absent, &held);
-	uint64_t wanted = u64_min(ranges_lowest(&held, UINT64_MAX), ledger_lowest(ledger, PRESENCE_ABSENT));
+	uint64_t wanted = u64_min(ranges_lowest(&held, UINT64_MAX), ledger_lowest(ledger, PRESENCE_AWAITED));
 	ranges_fini(&held);
 	return u64_min(wanted, ledger_first_unclaimed(ledger, NULL));
 }

@@ -4,7 +4,7 @@
  *
  * Room is counted, not searched for: `full` is the number of subscriptions that reached LINK_OUTSTANDING_MAX, so asking
  * costs the same with one subscriber and with a thousand. One slow subscriber stops the stream for all (policy block)
- * until it moves, leaves, or has stalled for max_stall.
+ * until it moves, leaves, or is disconnected for a stall (subscription.c).
  *
  * Invariants: `full` equals the number of full subscriptions, and one more if the backlog is full; `choked` is true whenever
  * `full` > 0, and stays true until PRODUCER_ROOM was put for its owner; nobody is in line while there is a place; the tally of a subscription counts
@@ -233,7 +233,7 @@ void producer_admit(struct producer *producer, msec now, struct outbox *out)
 	while (producer->waiting_count > 0 && producer->subscriptions.count < producer->options.subscribers_max) {
 		struct stream_link *link = first_in_line(producer);
 		struct wish wish = link->wish;
-		enum error refusal = crew_refusal(producer, link, &wish);
+		enum error refusal = crew_refusal(producer, &wish);
 
 		if (refusal != OK) {
 			producer_unqueue(link);
@@ -593,15 +593,15 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 		hold(producer, now + PROBE_POLL, link, &probed);
 		return;
 	}
-	if (verdict.allowed && crew_refusal(producer, link, wish) == OK && !crew_can_be_stored(producer, wish)) {
+	if (verdict.allowed && crew_refusal(producer, wish) == OK && !crew_can_be_stored(producer, wish)) {
 		criteria_free(wish->criteria);
 		refuse_new_group(producer, now, link, out);
 		return;
 	}
 	if (verdict.allowed && wish->remembers)
 		replace_link(producer, now, link, wish->reader.key, out);
-	if (!verdict.allowed || crew_refusal(producer, link, wish) != OK)
-		refusal = verdict.allowed ? crew_refusal(producer, link, wish) : ERROR_NOT_ALLOWED;
+	if (!verdict.allowed || crew_refusal(producer, wish) != OK)
+		refusal = verdict.allowed ? crew_refusal(producer, wish) : ERROR_NOT_ALLOWED;
 	else if (producer->subscriptions.count < producer->options.subscribers_max)
 		start(producer, now, link, wish, out);
 	else if (producer->ended || producer->waiting_count >= producer->options.waiting_max)

@@ -42,11 +42,11 @@ struct producer_options {
 	struct form_span forms;            /* for ABOUT; zero: unknown */
 	enum slow_policy on_slow;
 	uint64_t buffer;                   /* records in the queue of a full subscriber; not for SLOW_BLOCK */
-	uint64_t tries_max;                /* of a crew at one record, then PRODUCER_GAVE_UP; 0: no limit */
+	uint64_t tries_max;                /* of a crew at one record, then PRODUCER_GAVE_UP, _BLOCKED or _KEPT; 0: no limit */
 	bool wants_answers;                /* only consumers that share the records and answer each are accepted */
 	/*
 	 * The owner stores dead letters: the records of PRODUCER_GAVE_UP and, without `keep`, of PRODUCER_UNDELIVERED. It answers with
-	 * producer_dead_letters_stored. Otherwise such records count as lost.
+	 * producer_dead_letters_stored. Otherwise such records count as lost, except that failed ones stay in `past`.
 	 */
 	bool tell_undelivered;
 	bool stores_groups;                /* a new group gets no record before producer_groups_stored has counted it */
@@ -66,7 +66,8 @@ struct producer_options {
 	 */
 	msec linger;
 	bool is_linger_default;            /* a connected plain consumer has max_stall instead, if that is longer */
-	/* max_stall and the default linger count only while a consumer is suspected, or delays another one. */
+	/* max_stall and the default linger count only while a consumer is suspected, or holds records for which its group has
+	 * an idle member. */
 	bool allows_pauses;
 };
 
@@ -188,10 +189,13 @@ struct group_backlog {
 	uint64_t failed;                   /* records that reached the retry limit, less those that were dismissed */
 	uint64_t lost;                     /* records dropped before the group finished them, likewise */
 	uint64_t blocked;                  /* keys of an ordered group that a failed record blocks */
+	uint64_t kept;                     /* of `failed`: those that the journal keeps; `records` does not include them */
+	uint64_t first_needed;             /* `offset`, or that of an earlier kept record */
 	uint64_t damaged; /* unreadable records that count as lost once the group reaches them */
 	bool is_paused;                    /* an ordered group has lost records, and delivers none until that is dismissed */
 	uint64_t members;                  /* connected now */
 	struct group_delay delay;
+	struct id awaited;                 /* the consumer of DELAY_SLOW_CONSUMER */
 };
 
 /*
@@ -202,8 +206,8 @@ bool producer_next_backlog(const struct producer *producer, msec now, struct gro
 
 /* Lowers the two counts of a group by at most these numbers. A replicated stream keeps them in checkpoints, and ignores this. */
 void producer_dismiss(struct producer *producer, const struct id *group, uint64_t lost, uint64_t failed);
-/* Gives the blocking records of an ordered group all their attempts again, and returns their number. producer_dismiss
- * dead-letters them instead. */
+/* Gives the blocking or kept records of a group all their attempts again, and returns their number. producer_dismiss
+ * dead-letters the former, and deletes the latter. */
 uint64_t producer_retry_group(struct producer *producer, const struct id *group);
 
 /* With options.past, only the owner can measure a backlog. It does so about once a second. */

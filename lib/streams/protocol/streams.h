@@ -154,8 +154,9 @@ enum streams_fact_kind {
 	PRODUCER_FILTERED_RELEASED, /* producer, untaken: a limit has deleted up to this many filtered records in this run */
 	PRODUCER_BACKLOG_RELEASED, /* producer, untaken: a limit ended the hold on these records of absent plain consumers */
 	PRODUCER_UNANSWERED,       /* producer, count: consumers that were already running did not connect in time */
-	PRODUCER_FILTER_CHANGED,   /* producer, group, untaken: a new filter applies to this backlog */
 	PRODUCER_BLOCKED,          /* producer, group, sequence, attempts: a failed record blocks its key */
+	PRODUCER_KEPT,             /* producer, group, sequence, attempts: a failed record stays in the journal */
+	PRODUCER_AWAITS_SLOW,      /* producer, peer: the input or the exit has waited max_stall for it; once for each pause */
 	CONSUMER_SUBSCRIBED,       /* consumer, peer, link, sequence (0 for one of a crew), again, resumes, before */
 	CONSUMER_QUEUED,           /* consumer, peer, link: that producer has no place, we are in line for one */
 	CONSUMER_BATCH,            /* consumer, peer, link, sequence, count, span, picked, message, records, again */

@@ -322,6 +322,7 @@ struct subscription {
 	msec since;
 	msec quiet_since;                      /* when a timer last saw progress */
 	msec may_pause_until;                  /* each tick extends it while a pause is permitted */
+	bool is_awaited;                       /* the producer has waited for that pause for longer than its patience */
 	bool progressed;                       /* acknowledgements came since then: sent() is not told the time */
 	bool ended;
 	struct stream_timer timer;
@@ -572,6 +573,14 @@ static inline bool crew_is_ordered(const struct crew *crew)
 	return crew->account->mode.order != ORDER_NONE;
 }
 
+/* Whether the journal keeps a failed record (ledger.h). A leader lists it in its checkpoint instead. */
+static inline bool crew_keeps_failed(const struct crew *crew)
+{
+	const struct producer *producer = crew->producer;
+
+	return producer->past != NULL && !producer->options.is_leader && !producer->options.tell_undelivered && !crew_is_ordered(crew);
+}
+
 /* The keys of lost records are unknown, so no key may continue. */
 static inline bool crew_is_paused(const struct crew *crew)
 {
@@ -599,7 +608,7 @@ struct crew *crew_find(const struct producer *producer, const struct id *name); 
 bool crew_is_done(const struct crew *crew);
 void crew_note_cursor(struct crew *crew);                      /* its cursor or its presence has changed */
 /* Not OK: the group has another filter or order, or the producer and the subscriber disagree about answers. */
-enum error crew_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish);
+enum error crew_refusal(const struct producer *producer, const struct wish *wish);
 /* false: the wish would create a group for which the owner's disk has no room. */
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish);
 /* Makes a subscriber, which is in the producer's table, a member of its group. Its criteria are freed. */

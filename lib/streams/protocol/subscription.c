@@ -8,7 +8,8 @@
  * When everything is acknowledged and END was sent, it has producer_final_patience between TAKENs, and until END_ACK.
  * Acknowledgements come without a time
  * (machine.h: sent), so they only leave a mark, and a timer that fires every quarter of the patience gives the mark its time. A
- * stall is therefore never noticed early, and at most a quarter late. Neither limit runs while may_pause is true.
+ * stall is therefore never noticed early, and at most a quarter late. Neither limit runs while may_pause is true. If such a
+ * pause holds up the input or the exit for longer than the limit, it is reported instead.
  *
  * Queue. Where a slow subscriber must not hold up the others (policies disconnect and drop), messages for a full link wait
  * here, and follow as the link is acknowledged; and so does what a subscriber gets from the backlog, whatever the policy. But for
@@ -49,12 +50,12 @@ static bool is_ready_for_more(const struct subscription *subscription)
 	return !subscription->ended && !subscription_has_unacknowledged(subscription) && is_alive(subscription);
 }
 
-static bool blocks_input(const struct subscription *paused)
+static bool holds_up_producer(const struct subscription *paused)
 {
 	const struct producer *producer = paused->producer;
 
 	if (producer->ended)
-		return false;
+		return true;
 	if (producer->input != PRODUCER_INPUT_OPEN || subscription_holds_up(paused))
 		return true;
 	if (crews_are_full(producer))
@@ -62,23 +63,7 @@ static bool blocks_input(const struct subscription *paused)
 	return producer->is_crowded && paused->account->cursor <= producer->slowest;
 }
 
-/* The producers of one node share their input, and a process that consumes several of them is one consumer. */
-static bool is_input_awaited(const struct subscription *paused)
-{
-	TABLE_EACH (const struct producer, producer, &paused->producer->streams->producers) {
-		for (size_t i = 0; !producer->ended && i < producer->subscriptions.count; i++) {
-			const struct subscription *other = subscription_at(producer, i);
-			bool is_same = producer == paused->producer ? other == paused
-								    : id_equal(&other->link->peer, &paused->link->peer);
-
-			if (!is_same && is_ready_for_more(other))
-				return true;
-		}
-	}
-	return false;
-}
-
-/* Whether another member of its group could process the records that it holds. */
+/* Whether another member of its group could process the records that it holds, if necessary in its place. */
 static bool has_idle_member(const struct subscription *paused)
 {
 	if (paused->crew == NULL || paused->held_count == 0)
@@ -86,18 +71,25 @@ static bool has_idle_member(const struct subscription *paused)
 	LIST_EACH (node, &paused->crew->members)
 		if (is_ready_for_more(crew_member_of(node)))
 			return true;
+	LIST_EACH_OF (const struct stream_link, link, place, &paused->producer->waiting)
+		if (link->wish.room > 0 && id_equal(&link->wish.name, &paused->account->name))
+			return true;
 	return false;
 }
 
 static bool may_pause(const struct subscription *subscription)
 {
-	const struct producer *producer = subscription->producer;
+	return subscription->producer->options.allows_pauses && is_alive(subscription) && !has_idle_member(subscription);
+}
 
-	if (!producer->options.allows_pauses || !is_alive(subscription))
-		return false;
-	if (producer->waiting_count > 0 || has_idle_member(subscription))
-		return false;
-	return !blocks_input(subscription) || !is_input_awaited(subscription);
+static void report_pause(struct subscription *subscription, msec now, msec limit)
+{
+	bool was_awaited = subscription->is_awaited;
+
+	subscription->is_awaited = now >= msec_after(subscription->quiet_since, limit) && may_pause(subscription) &&
+		holds_up_producer(subscription);
+	if (subscription->is_awaited && !was_awaited)
+		producer_put_fact(subscription->producer, PRODUCER_AWAITS_SLOW)->peer = subscription->link->peer;
 }
 
 void producer_set_input(struct producer *producer, enum producer_input input)
@@ -257,7 +249,7 @@ static void put_on_link(struct subscription *subscription, struct blob *message,
 void subscription_wake(struct subscription *subscription, msec now)
 {
 	subscription->quiet_since = now;   /* idle time is no stall */
-	subscription->progressed = false;
+	subscription->progressed = subscription->is_awaited = false;
 	arm(subscription, now);
 }
 
@@ -456,6 +448,7 @@ void subscription_tick(struct subscription *subscription, msec now, struct outbo
 	if (limit != MSEC_NEVER && may_pause(subscription))
 		subscription->may_pause_until = msec_after(msec_after(now, limit / PATIENCE_SLICES), limit);
 	if (!is_left_behind && now < stalls_at(subscription)) {
+		report_pause(subscription, now, limit);
 		arm(subscription, now);
 		return;
 	}

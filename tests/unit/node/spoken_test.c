@@ -503,7 +503,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_item(&(struct report_item){.kind = REPORT_STORING, .storing_group = named("group")});
 	say_losses();
 	say_detailed_follow();
-	say_item(&(struct report_item){REPORT_HOLDER, .backlog = {.kind = BACKLOG_SPOOL, .groups = {1, 2, 3}}});
+	say_item(&(struct report_item){REPORT_HOLDER, .backlog = {.kind = BACKLOG_SPOOL, .groups = {1, 2, 3, 0}}});
 	say_item(&(struct report_item){.kind = REPORT_GATE, .gate = {named("group"), 3, 2, 1}});
 	say("request", REQUEST_ADMIN,
 		client_wire_request(&(struct client_request){.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_OPEN_LEVEL(2)}), read_request);
@@ -512,6 +512,9 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_item(&(struct report_item){REPORT_BACKLOG, .backlog.delay = {DELAY_KEY_LIMIT, 1, 2}});
 	say_item(&(struct report_item){REPORT_ACCOUNT, .account = {1, {2, 3, 4, 5, 6, 7, 8, 9}}});
 	say_find();
+	say_item(&(struct report_item){REPORT_BACKLOG,
+		.backlog = {.delay = {DELAY_SLOW_CONSUMER, 1, 2}, .kept = 3, .awaited = named("peer")}});
+	say_item(&(struct report_item){REPORT_HOLDER, .backlog = {.kind = BACKLOG_SPOOL, .failed = 2, .kept = 1}});
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -33,8 +33,12 @@ static void store_ledger(const struct group_mode *mode, struct bytes lessees, st
 	group->lost = 7;
 	group->mode = *mode;
 	buffer_append(&group->lessees, lessees);
-	for (enum record_block block = BLOCK_NONE; block <= BLOCK_DISMISSED; block++)
-		account_set_block(group, account_open(group, block, bytes_of(NULL, 0)), block);
+	for (enum record_block block = BLOCK_NONE; block <= BLOCK_DISMISSED; block++) {
+		struct open_record *record = account_open(group, block, bytes_of(NULL, 0));
+
+		record->attempts = 5;
+		account_set_block(group, record, block);
+	}
 	ledger_encode(&ledger, &stored);
 	ledger_init(read, 0, 10);
 	assert_true(ledger_decode(read, buffer_bytes(&stored)));
@@ -59,6 +63,23 @@ static void a_ledger_keeps_the_mode_and_the_blocks_with_a_field_of_any_length(vo
 			assert_int_equal(open_record_of(node)->block, open_record_of(node)->offset);
 		ledger_fini(&ledger);
 	}
+}
+
+/* Version 0.7 ignores the block in a group without order, and drops a record that has used up its attempts. */
+static void a_kept_record_is_stored_without_its_attempts(void **state)
+{
+	struct ledger ledger;
+
+	(void)state;
+	store_ledger(&(struct group_mode){.order = ORDER_NONE}, bytes_of(NULL, 0), &ledger);
+	const struct account *group = account_of(ledger.accounts.next);
+
+	assert_true(account_kept(group) == 1 && group->open_count == 3);
+	LIST_EACH_OF (const struct open_record, record, place, &group->open) {
+		assert_int_equal(record->block, record->offset);
+		assert_int_equal(record->attempts, record->block == BLOCK_NONE ? 5 : 0);
+	}
+	ledger_fini(&ledger);
 }
 
 static void the_lessees_are_unknown_after_a_crash_or_if_there_are_too_many(void **state)
@@ -158,6 +179,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_ledger_keeps_the_mode_and_the_blocks_with_a_field_of_any_length),
 		cmocka_unit_test(a_restore_into_an_older_version_keeps_everything_but_the_mode),
+		cmocka_unit_test(a_kept_record_is_stored_without_its_attempts),
 		cmocka_unit_test(the_lessees_are_unknown_after_a_crash_or_if_there_are_too_many),
 		cmocka_unit_test(a_checkpoint_keeps_the_mode_and_needs_the_gate_unless_that_is_the_default),
 		cmocka_unit_test(a_checkpoint_with_an_impossible_mode_is_malformed),

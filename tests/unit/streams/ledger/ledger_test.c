@@ -381,10 +381,11 @@ static void records_above_a_running_job_stay_unclaimed_after_the_filter_is_remov
 	ledger_init(&ledger[0], 0, 20);
 	ledger_init(&ledger[1], 0, 20);
 	struct account *group = group_at(&ledger[0], "g", 0, 10);
-	give_filter(group);
 	account_open(group, 0, none);
-	ledger_end_criteria(&ledger[0], group);
-	account_set_criteria(group, NULL);
+	/* Version 0.7 has removed the group's filter at offset 10. */
+	ranges_add(&ledger[0].finished, 1, 10);
+	ranges_add(&ledger[0].filtered, 1, 10);
+	group->criteria_from = 10;
 	ledger_encode(&ledger[0], &stored);
 	assert_true(ledger_decode(&ledger[1], buffer_bytes(&stored)));
 	for (size_t i = 0; i < 2; i++) {

@@ -326,31 +326,32 @@ static void a_member_does_not_join_a_producer_without_groups(void **state)
 	scene_free(scene);
 }
 
-static void only_a_version_with_its_operators_changes_a_filter(void **state)
+static void a_member_with_another_filter_is_refused_by_an_empty_group(void **state)
 {
+	const struct criterion wanted = {CRITERION_NOT_EQUAL, bytes_of_text("s"), bytes_of_text("500")};
+	const struct criterion mistyped = {CRITERION_FIELD, bytes_of_text("s!"), bytes_of_text("500")};
+	struct scene *scene = scene_new(5, defaults);
 	struct buffer first = {0}, second = {0};
-	struct criterion criterion = {CRITERION_NOT_EQUAL, bytes_of_text("s"), bytes_of_text("500")};
 
 	(void)state;
-	assert_int_equal(criteria_encode(&criterion, 1, &first), OK);
-	criterion = (struct criterion){CRITERION_FIELD, bytes_of_text("s!"), bytes_of_text("500")};
-	assert_int_equal(criteria_encode(&criterion, 1, &second), OK);
-	for (size_t is_current = 0; is_current < 2; is_current++) {
-		struct scene *scene = scene_new(3, defaults);
-
-		scene->mesh->skills |= SKILL_V0_7;
-		scene->criteria = buffer_bytes(&first);
-		subscribe(scene, 1, 1);
-		produce(scene, 5);
-		assert_int_equal(scene->held[1], 1);
-		cut_link(scene, 1, ERROR_REFUSED);
-		if (!is_current)
-			scene->mesh->skills &= ~SKILL_V0_7;
-		scene->criteria = buffer_bytes(&second);
-		subscribe(scene, 2, 1);
-		assert_int_equal(producer_subscribers(scene->producer), is_current);
-		scene_free(scene);
-	}
+	assert_int_equal(criteria_encode(&wanted, 1, &first), OK);
+	assert_int_equal(criteria_encode(&mistyped, 1, &second), OK);
+	scene->mesh->skills |= SKILL_V0_7;
+	scene->criteria = buffer_bytes(&first);
+	subscribe(scene, 1, 1);
+	produce(scene, 5);
+	assert_int_equal(scene->held[1], 1);
+	cut_link(scene, 1, ERROR_REFUSED);
+	scene->criteria = buffer_bytes(&second);
+	subscribe(scene, 2, 1);
+	scene->criteria = bytes_of(NULL, 0);
+	subscribe(scene, 3, 1);
+	assert_int_equal(producer_subscribers(scene->producer), 0);
+	assert_int_equal(producer_backlog(scene->producer, scene->mesh->now).records, 5);
+	scene->criteria = buffer_bytes(&first);
+	subscribe(scene, 4, 1);
+	assert_int_equal(producer_subscribers(scene->producer), 1);
+	scene_free(scene);
 	buffer_fini(&first);
 	buffer_fini(&second);
 }
@@ -513,7 +514,7 @@ int main(void)
 		cmocka_unit_test(a_group_keeps_its_offset),
 		cmocka_unit_test(a_late_member_returns_its_unacknowledged_records),
 		cmocka_unit_test(a_member_does_not_join_a_producer_without_groups),
-		cmocka_unit_test(only_a_version_with_its_operators_changes_a_filter),
+		cmocka_unit_test(a_member_with_another_filter_is_refused_by_an_empty_group),
 		cmocka_unit_test(a_replaced_connection_uses_up_no_retry),
 		cmocka_unit_test(every_record_is_done),
 	};

@@ -16,6 +16,7 @@ struct disk {
 	struct buffer offsets;
 	unsigned requests;
 	bool is_spool;
+	uint64_t tries_max;
 };
 
 static struct producer_options stored = {.max_stall = 20000, .linger = 5000, .keep = 1024};
@@ -35,6 +36,7 @@ static void start(struct scene *scene, struct disk *disk)
 	past.runs = ++disk->runs;
 	options.stream = id_hash(bytes_of_text("logs"));
 	options.past = &past;
+	options.tries_max = disk->tries_max;
 	if (scene->producer != NULL)
 		producer_free(node->streams, scene->producer, &node->out);
 	scene->producer = producer_new(node->streams, scene->mesh->now, &options);
@@ -381,6 +383,151 @@ static void a_stop_counts_expired_records_that_only_memory_has(void **state)
 	scene_free(&scene);
 }
 
+/* ---- failed records ---- */
+
+#define JOBS 20
+#define POISON 3
+
+/* A new member of the group works until nothing arrives, and leaves. It fails the offset `bad`. Returns how many it got. */
+static uint64_t work_off(struct scene *scene, struct disk *disk, uint64_t bad)
+{
+	struct mesh_node *node = &scene->mesh->node[1];
+	struct streams_fact fact;
+	uint64_t received = 0;
+
+	start_consumer(scene, 1, (struct consumer_options){.crew = mesh_id(99), .room = 60});
+	for (int i = 0; i < JOBS; i++) {
+		mesh_run(scene->mesh);
+		while (streams_next_fact(scene->mesh->node[0].streams, &fact)) {
+			assert_int_not_equal(fact.kind, PRODUCER_GAVE_UP);
+			if (fact.kind == PRODUCER_WANTED)
+				answer(scene, disk, &fact);
+			blob_drop(fact.message);
+		}
+		while (streams_next_fact(node->streams, &fact)) {
+			scene->ended[1] |= fact.kind == CONSUMER_ENDED;
+			if (fact.kind != CONSUMER_BATCH)
+				continue;
+			received += fact.count;
+			for (uint64_t n = fact.sequence; n < fact.sequence + fact.count; n++)
+				consumer_done(node->streams, fact.link, n, n == bad ? TASK_FAILED : TASK_DONE, &node->out);
+			mesh_consume(scene->mesh, 1, &fact);
+		}
+	}
+	consumer_free(node->streams, scene->consumer[1], &node->out);
+	run_with(scene, disk);
+	return received;
+}
+
+static struct scene scene_with_failed_record(struct disk *disk)
+{
+	struct scene scene = {.mesh = mesh_new(3, 7), .written = JOBS};
+
+	disk->tries_max = 1;
+	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
+	start(&scene, disk);
+	assert_int_equal(work_off(&scene, disk, POISON), JOBS);
+	return scene;
+}
+
+static void restart(struct scene *scene, struct disk *disk)
+{
+	buffer_clear(&disk->offsets);
+	producer_encode_offsets(scene->producer, &disk->offsets);
+	start(scene, disk);
+	buffer_fini(&disk->offsets);
+}
+
+static struct group_backlog first_group(const struct scene *scene)
+{
+	struct group_backlog group = {.crew = NULL};
+
+	assert_true(producer_next_backlog(scene->producer, scene->mesh->now, &group));
+	return group;
+}
+
+static uint64_t needed(const struct scene *scene, enum deletion_rule rule)
+{
+	return producer_deletion_limits(scene->producer, MSEC_NEVER, rule).needed;
+}
+
+static void a_failed_record_is_kept_across_restarts_until_it_is_retried(void **state)
+{
+	struct disk disk = {.is_spool = true};
+	struct scene scene = scene_with_failed_record(&disk);
+	const struct id name = mesh_id(99);
+
+	(void)state;
+	for (int life = 0; life < 2; life++) {
+		struct group_backlog group = first_group(&scene);
+
+		assert_true(group.failed == 1 && group.kept == 1 && group.blocked == 0 && group.records == 0);
+		assert_int_equal(needed(&scene, DELETE_FINISHED), POISON);
+		assert_int_equal(work_off(&scene, &disk, POISON), 0);
+		restart(&scene, &disk);
+	}
+	assert_int_equal(producer_retry_group(scene.producer, &name), 1);
+	assert_int_equal(work_off(&scene, &disk, JOBS), 1);
+	assert_int_equal(first_group(&scene).failed, 0);
+	assert_int_equal(needed(&scene, DELETE_FINISHED), JOBS);
+	scene_free(&scene);
+}
+
+static void a_failed_record_lets_the_stream_end_but_not_complete_until_it_is_dismissed(void **state)
+{
+	struct disk disk = {.is_spool = true};
+	struct scene scene = scene_with_failed_record(&disk);
+	const struct id name = mesh_id(99);
+
+	(void)state;
+	end(&scene);
+	assert_int_equal(work_off(&scene, &disk, POISON), 0);
+	assert_true(scene.ended[1]);
+	restart(&scene, &disk);
+	end(&scene);
+	struct stream_outcome outcome = producer_outcome(scene.producer, (struct unwritten){.lost = 0});
+
+	assert_true(outcome.verdict == VERDICT_INCOMPLETE && outcome.kept == 1 && outcome.lost + outcome.unprocessed == 0);
+	assert_true(producer_finishes_at(scene.producer) <= scene.mesh->now);
+	producer_dismiss(scene.producer, &name, 0, 1);
+	assert_int_equal(producer_outcome(scene.producer, (struct unwritten){.lost = 0}).verdict, VERDICT_COMPLETE);
+	assert_int_equal(needed(&scene, DELETE_FINISHED), JOBS);
+	scene_free(&scene);
+}
+
+static void retention_does_not_wait_for_a_failed_record(void **state)
+{
+	struct disk disk = {.is_spool = false};
+	struct scene scene = scene_with_failed_record(&disk);
+	struct mesh_node *node = &scene.mesh->node[0];
+
+	(void)state;
+	assert_int_equal(needed(&scene, DELETE_BY_SIZE), JOBS);
+	producer_retained_from(node->streams, scene.mesh->now, scene.producer, POISON, &node->out);
+	assert_int_equal(first_group(&scene).kept, 1);
+	producer_retained_from(node->streams, scene.mesh->now, scene.producer, POISON + 1, &node->out);
+	assert_true(first_group(&scene).failed == 0 && first_group(&scene).lost == 1);
+	scene_free(&scene);
+}
+
+static void a_spool_needs_the_backlog_of_an_absent_group_that_another_reader_has_acknowledged(void **state)
+{
+	struct disk disk = {.is_spool = true};
+	struct scene scene = {.mesh = mesh_new(3, 7), .written = JOBS};
+
+	(void)state;
+	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
+	start(&scene, &disk);
+	assert_int_equal(work_off(&scene, &disk, JOBS), JOBS);
+	mesh_sleep(scene.mesh, 2 * stored.max_stall);
+	subscribe(&scene, 2, bytes_of(NULL, 0));
+	produce(&scene, JOBS, 20);
+	run_with(&scene, &disk);
+	acknowledge(&scene, 2, scene.written);
+	assert_int_equal(needed(&scene, DELETE_FINISHED), JOBS);
+	scene_free(&scene);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -393,6 +540,10 @@ int main(void)
 		cmocka_unit_test(a_spool_keeps_what_a_consumer_acknowledges_after_spare),
 		cmocka_unit_test(a_stop_counts_expired_records_that_only_memory_has),
 		cmocka_unit_test(a_stop_stores_every_lagging_consumer_not_only_the_slowest),
+		cmocka_unit_test(a_failed_record_is_kept_across_restarts_until_it_is_retried),
+		cmocka_unit_test(a_failed_record_lets_the_stream_end_but_not_complete_until_it_is_dismissed),
+		cmocka_unit_test(retention_does_not_wait_for_a_failed_record),
+		cmocka_unit_test(a_spool_needs_the_backlog_of_an_absent_group_that_another_reader_has_acknowledged),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,7 +6,7 @@ load helper
 
 replica() { background mosaik-stream serve "$1" --keep all --lan --expect 1 --keep-vote --data "$1.d" 2>>"$1.err"; }
 crash() { kill -KILL "$1" && status_of "$1"; }
-copied() { mosaik-consume --to end -W "$(scaled 60)" out "$@"; }
+copied() { mosaik-consume --to end -w "$(scaled 60)" -W "$(scaled 60)" out "$@"; }
 has_copied() { copied | awk '!seen[$0]++' | cmp - <(seq "$1"); }
 
 collect() { # [OPTION...]

@@ -148,8 +148,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	warns 'may lack its end' --from begin -c 1
 	warns 'may lack its end' --from begin --to 1
 	warns 'not read in sequence' --last 1
-	mosaik-consume --strict --peek --from begin -c 1 s >part
-	mosaik-consume --strict --last 1 s >part
+	mosaik-consume --peek --from begin -c 1 s >part
+	mosaik-consume --last 1 s >part
 	warns 'the output is empty' --from end --to end
 	run ! warns 'raw output' --from begin --to end -F lines
 	printf second | mosaik-produce --data d --enqueue -F raw s
@@ -178,7 +178,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 		background mosaik-produce -F raw -w "$(scaled 60)" "${words[@]}" <"${words[0]}"
 		mosaik-consume --peek --from begin -c 1 -W "$(scaled 60)" "${words[0]}"
 		[[ $(mosaik-consume --peek --from begin --to end "${words[0]}" 2>&1) == half*'may lack its end'* ]]
-		run -65 mosaik-consume --strict --peek --from begin --to end "${words[0]}"
+		run -65 mosaik-consume --peek --from begin --to end "${words[0]}"
 		exec 8>&-
 		is_complete() { [ "$(mosaik-consume --peek --from begin --to end "${words[0]}" 2>&1)" = half ]; }
 		eventually is_complete
@@ -258,7 +258,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	echo last | mosaik-produce --data d --enqueue s
 	eventually grep -qx abcdlast live
 	[ "$(mosaik-consume --to end --from begin s 2>said)" = $'first\nabcdlast' ]
-	[ "$(grep -c . said)" = 1 ]
+	[ "$(grep -c 'warning: the raw' said)" = 1 ]
+	grep -q 'not exactly one raw input' said
 	grep -q 'joined with other data' said
 }
 
@@ -390,7 +391,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 positions_work() { # REWIND_COMMAND...
 	[ "$(mosaik-consume --last 3 s 2>&1)" = "$(seq 18 20)" ]
 	[ "$(mosaik-consume --last 100 s 2>&1)" = "$(seq 20)" ]
-	run -0 mosaik-consume --peek --from 1000 --to end s
+	run -65 mosaik-consume --peek --from 1000 --to end s
 	[[ $output == *'ends before offset 1000'* ]]
 	[ "$(mosaik-consume --as g --from end-5 -c 1 s 2>&1)" = 16 ]
 	run -0 mosaik-consume --as g --from begin -c 1 s

@@ -15,7 +15,7 @@ rows() { printf '{"id":%s}\n' "$@"; }
 relay() { mosaik-produce --replicated --as outbox --number-by id -w "$(scaled 60)" orders "$@"; }
 stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
 backup() { mosaik-backup "$@" -w "$(scaled 60)"; }
-read_all() { mosaik-consume --from begin --to end -W "$(scaled 60)" orders; }
+read_all() { mosaik-consume --from begin --to end -w "$(scaled 60)" -W "$(scaled 60)" orders; }
 has_rows() { cmp <(read_all) <(rows "$@"); }
 has_mark() { [ "$(stream mark outbox)" = "$1" ]; }
 has_begun() { [ "$(stream mark outbox)" -gt 0 ]; }

@@ -21,7 +21,7 @@ end() { # SIGNAL N...
 prints() { [ "$("${@:2}" | xargs)" = "$1" ]; } # WORDS COMMAND...
 # The tests fill segments and disks with regular text, and search the journal for it. compression.bats has the other form.
 publish() { mosaik-produce --replicated --no-compress -w "$(scaled 60)" orders "$@"; }
-read_all() { mosaik-consume --from begin --to end -W "$(scaled 60)" orders; }
+read_all() { mosaik-consume --from begin --to end -w "$(scaled 60)" -W "$(scaled 60)" orders; }
 stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
 backup() { mosaik-backup "$@" -w "$(scaled 60)"; }
 megabytes() { seq -f %09999g $(($1 * 100)); }

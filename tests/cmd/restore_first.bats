@@ -21,7 +21,7 @@ producer() { # DIR RECORD...
 stop() { kill "-${2:-KILL}" "$1" && status_of "$1"; } # PID [SIGNAL]
 prints() { [ "$("${@:2}" | xargs)" = "$1" ]; } # WORDS COMMAND...
 publish() { mosaik-produce --replicated -w "$(scaled 60)" orders "$@"; }
-read_from() { mosaik-consume --from "$1" --to end -W "$(scaled 60)" "${2:-orders}" "${@:3}"; } # WHERE [STREAM [OPTION...]]
+read_from() { mosaik-consume --from "$1" --to end -w "$(scaled 60)" -W "$(scaled 60)" "${2:-orders}" "${@:3}"; } # WHERE [STREAM [OPTION...]]
 cursor_of() { read_from begin orders -j | jq -r "select(.data == \"$1\").cursor"; }
 stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
 restore() { mosaik-backup restore all.mosaik orders -w "$(scaled 60)" "$@"; }

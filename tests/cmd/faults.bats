@@ -185,7 +185,7 @@ check() {
 # bats test_tags=cells
 @test "retention overtakes a group; the count survives its next member and a restart" {
 	daemon hub stream small
-	for n in 1 2; do mosaik-pqueue push small $n key$n job -w "$(scaled 60)"; done
+	for n in 1 2; do mosaik-pqueue push small $n key$n job --evict -w "$(scaled 60)"; done
 	producer plain --follow --keep 1G spool
 	leave_unread
 	mosaik-consume --as o --ordered --from begin -c 1 spool -- true
@@ -671,7 +671,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 @test "the lost jobs of a stopped queue are unknown, and return with it" {
 	daemon hub
 	daemon other small
-	for n in 1 2; do mosaik-pqueue push small $n key$n job -w "$(scaled 60)"; done
+	for n in 1 2; do mosaik-pqueue push small $n key$n job --evict -w "$(scaled 60)"; done
 	eventually grep -qa small hub/known-stores.2
 	stop "$pid_other"
 	eventually has_row '.stream == "small" and .lost == null'

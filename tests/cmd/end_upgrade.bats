@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-node end-upgrade, on the data of versions 0.4 to 0.7. tests/soak/rollback runs an older version itself.
+# mosaik-node end-upgrade, on the data of versions 0.4 to 0.7. tests/soak/upgrade runs an older version itself.
 # tests/run: sanitized
 load helper
 

@@ -17,11 +17,10 @@ class Violation(Exception):
 
 
 class Host:
-    def __init__(self, number, bin_dir):
+    def __init__(self, number):
         self.name = f"host{number}"
         self.address = f"127.0.0.1:{FIRST_PORT + number}"
         self.data = f"{self.name}.data"
-        self.bin_dir = bin_dir
         self.process = None
         self.backup = None      # the path of an earlier copy of the data directory
 
@@ -41,9 +40,9 @@ class Cluster:
         with open("script", "a") as script:
             print(f"{time.monotonic() - self.began:7.2f} {text}", file=script)
 
-    def new_host(self, bin_dir=None):
+    def new_host(self):
         self.created += 1
-        self.hosts.append(Host(self.created, bin_dir or self.bin_dir))
+        self.hosts.append(Host(self.created))
         return self.hosts[-1]
 
     def running(self):
@@ -54,7 +53,7 @@ class Cluster:
         peers = [other for other in self.hosts if other is not host] if peers is None else peers
         self.note(f"start {host.name} with '{options}' and {len(peers)} peers")
         ready, notify = os.pipe()
-        command = [f"{host.bin_dir}/mosaik-bootstrap", "-v", "--name", host.name, "-b", host.address, "--data", host.data,
+        command = [f"{self.bin_dir}/mosaik-bootstrap", "-v", "--name", host.name, "-b", host.address, "--data", host.data,
                    "--ready-fd", str(notify), "--serve", f"map {STORE} --lan {options}"]
         with open(f"{host.name}.log", "a") as log:
             host.process = subprocess.Popen(command + [f"--peer={peer.address}" for peer in peers], stdout=log, stderr=log,

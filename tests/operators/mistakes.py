@@ -50,8 +50,8 @@ class Writer:
 
 
 class Round:
-    def __init__(self, cluster, seed, old_bin_dir):
-        self.cluster, self.rng, self.old_bin_dir = cluster, random.Random(seed), old_bin_dir
+    def __init__(self, cluster, seed):
+        self.cluster, self.rng = cluster, random.Random(seed)
         self.writer = Writer(cluster)
         self.events = 0
 
@@ -93,13 +93,6 @@ class Round:
         for host in victims:
             self.stop(host)
         for host in self.rng.sample(victims, len(victims)):
-            self.cluster.start(host)
-
-    def upgrade(self):
-        host = next((host for host in self.cluster.hosts if host.bin_dir != self.cluster.bin_dir), None)
-        if host:
-            self.stop(host)
-            host.bin_dir = self.cluster.bin_dir
             self.cluster.start(host)
 
     def add_host(self):
@@ -175,8 +168,6 @@ class Round:
                 self.cluster.start(host, options)
             time.sleep(self.rng.uniform(0, 2))
 
-    # An older leader does not detect conflicts, so data is at risk only once every host is upgraded.
-    MIXED = {restart: 2, add_host: 1, upgrade: 6}
     EVENTS = {restart: 3, add_host: 1, start_alone: 3, retire: 2, empty_disks: 3, back_up: 3, restore: 4, clone: 1,
               delete_file: 3, change_option: 1}
 
@@ -230,15 +221,13 @@ class Round:
         raise Violation(problem)
 
     def run(self):
-        is_mixed = self.old_bin_dir and self.rng.random() < 0.3
-        for host in [self.cluster.new_host(self.old_bin_dir if is_mixed else None) for _ in range(3)]:
+        for host in [self.cluster.new_host() for _ in range(3)]:
             self.cluster.start(host)
         if not self.writer.put(self.cluster.hosts, wait=PATIENCE):
             raise Violation("a new store takes no write")
         self.writer.thread.start()
-        for _ in range(self.rng.randint(3, 8) + (4 if is_mixed else 0)):
-            table = self.EVENTS if all(host.bin_dir == self.cluster.bin_dir for host in self.cluster.hosts) else self.MIXED
-            event = self.rng.choices(list(table), list(table.values()))[0]
+        for _ in range(self.rng.randint(3, 8)):
+            event = self.rng.choices(list(self.EVENTS), list(self.EVENTS.values()))[0]
             self.events += 1
             self.cluster.note(f"== {event.__name__}, after {len(self.writer.acknowledged)} acknowledged writes")
             event(self)

@@ -73,10 +73,6 @@ class Workload:
         if self.attempt(host, "mosaik-pqueue", "push", "jobs", "1", job, job) is not None:
             self.jobs.append(job)
 
-    def take_job(self, host: Host) -> None:
-        """Version 0.2 has no `work`."""
-        self.attempt(host, "mosaik-pqueue", "take", "jobs", "--", "sh", "-c", JOB, also=(1, 123))
-
     def lock(self, host: Host) -> None:
         self.attempt(host, "mosaik-group", "lock", "-W", "10", "nightly", "--", "sh", "-c", UNDER_LOCK, also=(123,))
 
@@ -92,13 +88,10 @@ class Workload:
     def open_accounts(self, host: Host) -> None:
         host.must("mosaik-map", "load", "bank", stdin="".join(f"{account}\t{OPENING_BALANCE}\n" for account in ACCOUNTS))
 
-    def start(self, first: Host, second: Host, has_work_verb: bool) -> None:
+    def start(self, first: Host, second: Host) -> None:
         clients = [(self.put_key, first), (self.transfer, second), (self.push_job, first), (self.lock, first),
                    (self.lock, second)]
-        if has_work_verb:
-            self.worker = second.spawn("worker.log", "mosaik-pqueue", "work", "jobs", "-P", "2", "--", "sh", "-c", JOB)
-        else:
-            clients.append((self.take_job, second))
+        self.worker = second.spawn("worker.log", "mosaik-pqueue", "work", "jobs", "-P", "2", "--", "sh", "-c", JOB)
         self.stopping.clear()
         self.threads = [threading.Thread(target=self.repeat, args=client, daemon=True) for client in clients]
         for thread in self.threads:

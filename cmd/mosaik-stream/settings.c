@@ -51,8 +51,8 @@ static const struct stream_row subcommands[] = {
 	{{"info", "STREAM", "print the offsets, size and retention", .options = "local columns id"}, verbs_info, 1, 1},
 	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
 	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "local columns id"}, verbs_failed, 1, 2},
-	{{"retry", "STREAM GROUP [N]", "redeliver all failed records, or offset N", .options = "id"}, verbs_retry, 2, 3},
-	{{"dismiss", "STREAM GROUP [N]", "clear lost and failed records, or offset N", .options = "id"}, verbs_dismiss, 2, 3},
+	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "id"}, verbs_retry, 2, 3},
+	{{"dismiss", "STREAM GROUP [N|-]", "clear lost and failed records, or offset N", .options = "id"}, verbs_dismiss, 2, 3},
 	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id",
 		 .page = "Move GROUP to WHERE, which is begin, end, end-N, an offset, an age (-- -2h)\n"
 			 "or a time (2026-01-31T12:00:00+01:00, @SECONDS)."},

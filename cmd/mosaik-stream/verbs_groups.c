@@ -2,8 +2,11 @@
 #include "cmd/mosaik-stream/verbs.h"
 
 #include <inttypes.h>
+#include <string.h>
 
+#include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "cmd/mosaik-stream/offset_list.h"
 #include "cmd/mosaik-stream/record_lookup.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
@@ -182,9 +185,23 @@ struct group_edit {
 	enum { EDIT_REWIND, EDIT_RETRY, EDIT_DISMISS, EDIT_DELETE } kind;
 	struct id name;
 	struct range offsets; /* REWIND uses only `first` */
+	const struct offset_list *listed; /* RETRY and DISMISS: replaces `offsets`; NULL: none */
 	uint64_t skipped; /* set by REWIND and DELETE: unfinished records that it passes */
-	uint64_t lost, failed; /* set by DISMISS and DELETE: the records that it clears */
+	uint64_t lost, failed; /* set by DISMISS, DELETE and a listed RETRY: the records that it clears */
 };
+
+static void edit_listed(struct group_edit *edit, struct group_checkpoint *checkpoint, uint64_t first)
+{
+	edit->failed = 0;
+	for (size_t i = 0; i < edit->listed->count; i++) {
+		uint64_t offset = edit->listed->offset[i];
+
+		if (edit->kind == EDIT_DISMISS)
+			edit->failed += checkpoint_dismiss(checkpoint, offset, offset + 1);
+		else if (offset >= first)
+			edit->failed += checkpoint_retry(checkpoint, offset, offset + 1);
+	}
+}
 
 /* Changes the checkpoint, or sets the client's status. */
 static void apply_edit(struct stream_client *client, struct group_edit *edit, uint64_t random,
@@ -197,6 +214,8 @@ static void apply_edit(struct stream_client *client, struct group_edit *edit, ui
 		edit->skipped = checkpoint_summarize(checkpoint, info->first, info->next).backlog -
 			checkpoint_summarize(checkpoint, edit->offsets.first, info->next).backlog;
 		checkpoint_rewind(checkpoint, edit->offsets.first, random);
+	} else if (edit->listed) {
+		edit_listed(edit, checkpoint, info->first);
 	} else if (edit->kind == EDIT_RETRY) {
 		if (checkpoint_retry(checkpoint, u64_max(edit->offsets.first, info->first), edit->offsets.end) == 0)
 			client->status = EXIT_NO;
@@ -270,13 +289,34 @@ int verbs_rewind(const struct stream_invocation *invocation)
 	return verbs_close(&client, NULL);
 }
 
-/* For the operands GROUP [N]. */
+/* For the operands GROUP -. One swap changes all the records. */
+static int edit_from_input(const struct stream_invocation *invocation, struct group_edit *edit)
+{
+	struct offset_list listed = offset_list_read();
+	struct stream_client client;
+
+	edit->listed = &listed;
+	if (verbs_connect(&client, invocation, ACCESS_WORK))
+		edit_group(&client, edit);
+	if (client.status == EXIT_YES && edit->failed < listed.count) {
+		report("not-found", NULL, "%s %" PRIu64 " of %zu records: the other offsets are not those of failed records",
+			edit->kind == EDIT_RETRY ? "retrying" : "dismissed", edit->failed, listed.count);
+		client.status = EXIT_NO;
+	}
+	edit->listed = NULL;
+	memory_free(listed.offset);
+	return verbs_close(&client, NULL);
+}
+
+/* For the operands GROUP [N|-]. */
 static int edit_failed(const struct stream_invocation *invocation, struct group_edit *edit)
 {
 	struct stream_client client;
 
 	edit->name = options_id("group", invocation->operand[0]);
 	edit->offsets.end = UINT64_MAX;
+	if (invocation->count > 1 && strcmp(invocation->operand[1], "-") == 0)
+		return edit_from_input(invocation, edit);
 	if (invocation->count > 1) {
 		const char *text = invocation->operand[1];
 

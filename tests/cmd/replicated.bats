@@ -194,6 +194,28 @@ open_publisher() { # [OPTION...]
 	eventually prints "10 10 1s" stream info -o first,next,keep
 }
 
+@test "retry and dismiss read offsets from stdin, and fail unless all are those of failed records" {
+	failed_offsets() { mosaik-stream failed orders billing -o offset; }
+	replica 1 --retry 1
+	seq 5 | publish
+	background mosaik-consume --as billing orders -- false 2>member.err
+	eventually prints '0 1 2 3 4' failed_offsets
+	kill "$pid"
+	status_of "$pid"
+	stream retry billing - </dev/null
+	[ "$(stream dismiss billing - </dev/null)" = 'dismissed 0 lost and 0 failed records' ]
+	run -65 stream dismiss billing - < <(stream failed)
+	[[ $output == *'line 1 is not an offset'*'-o offset'* ]]
+	run -65 stream retry billing - <<<$'0\n-1'
+	prints '0 1 2 3 4' failed_offsets
+	printf '3\r\n\r\n1\r\n3' | stream retry billing -
+	run -1 stream dismiss billing - <<<$'0\n1\n99'
+	[[ $output == *'dismissed 1 of 3 records'* ]]
+	prints '2 4' failed_offsets
+	[ "$(failed_offsets | stream dismiss billing -)" = 'dismissed 0 lost and 2 failed records' ]
+	prints '' failed_offsets
+}
+
 @test "failed records survive a restart, and retry, rewind and delete-group change a group" {
 	replica 1 --retry 1
 	printf '%s\n' ok bad bad ok | publish

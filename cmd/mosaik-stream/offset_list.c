@@ -1,0 +1,75 @@
+/*
+ * offset_list.c - see offset_list.h.
+ */
+#include "cmd/mosaik-stream/offset_list.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/shared/formats/text_in.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
+#include "core/base/text.h"
+#include "io/os/file.h"
+#include "streams/ledger/checkpoint.h"
+
+#define INPUT_MAX ((size_t)CHECKPOINT_RECORDS_MAX * 64) /* bytes; room for all failed records of a group, even in UTF-16 */
+
+static int compare_offsets(const void *a, const void *b)
+{
+	uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+	return (left > right) - (left < right);
+}
+
+static struct text_in *read_text(void)
+{
+	struct text_in *text = text_in_new(TEXT_LINES, INPUT_MAX);
+	struct buffer input = {0};
+	int error = file_read(STDIN_FILENO, INPUT_MAX + 1, &input);
+
+	if (input.size > INPUT_MAX)
+		fail(EXIT_DATA, "too-large", NULL, "stdin exceeds the limit of %zu bytes", INPUT_MAX);
+	if (error != 0)
+		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(error));
+	text_in_put(text, buffer_bytes(&input));
+	buffer_fini(&input);
+	if (!text_in_end(text))
+		fail(EXIT_DATA, "entry", NULL, TEXT_MIXED);
+	return text;
+}
+
+struct offset_list offset_list_read(void)
+{
+	struct text_in *text = read_text();
+	struct buffer all = {0};
+	enum text_status status;
+	struct bytes line;
+
+	while ((status = text_in_next(text, &line)) == TEXT_RECORD) {
+		uint64_t offset;
+
+		if (line.size == 0)
+			continue;
+		if (!text_number(line, UINT64_MAX - 1, &offset))
+			break;
+		buffer_append(&all, bytes_of(&offset, sizeof offset));
+	}
+	if (status != TEXT_END)
+		fail(EXIT_DATA, "entry", NULL,
+			"line %" PRIu64 " is not an offset; 'mosaik-stream failed STREAM GROUP -o offset' prints them",
+			text_in_line(text));
+	text_in_free(text);
+
+	struct offset_list list = {.offset = (void *)all.data};
+	size_t count = all.size / sizeof *list.offset;
+
+	if (count > 0)
+		qsort(list.offset, count, sizeof *list.offset, compare_offsets);
+	for (size_t i = 0; i < count; i++)
+		if (list.count == 0 || list.offset[i] != list.offset[list.count - 1])
+			list.offset[list.count++] = list.offset[i];
+	return list;
+}

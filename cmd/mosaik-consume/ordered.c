@@ -33,7 +33,9 @@ bool ordered_on_fact(struct consume *consume, struct consume_source *source, con
 		report("usage", NULL,
 			"stream '%s' has this consumer group with another filter or order: give the same --prefix, --where, "
 			"--ordered and --order-by, use another group, or run '%s'",
-			source->name, is_replicated ? "mosaik-stream delete-group" : "mosaik-produce --delete-group");
+			source->name,
+			is_replicated ? "mosaik stream delete-group STREAM GROUP"
+				      : "mosaik produce --data DIR --delete-group GROUP STREAM");
 		consume_finish(consume, EXIT_USAGE);
 		return true;
 	}

@@ -15,6 +15,8 @@ from world import SOURCE
 # The second wording of each is that of versions before record accounting.
 LOST = re.compile(r"error\[.*?\]: (\d+) records (?:were lost|were taken by nobody)")
 UNPROCESSED = re.compile(r"error\[.*?\]: (\d+) records are unprocessed|nobody came for (\d+) records")
+KEPT = re.compile(r"error\[failed\]: (\d+) records have failed, and are kept")
+DROPPED = re.compile(r"record \d+ is dropped")
 ANY_COUNT = re.compile(r"(\d+) records(?! are unprocessed| wait for| are held for)")
 MISSED = re.compile(r"error\[missed\]: (\d+) consumers")
 GAP = re.compile(r"warning: .*records .*were missed")
@@ -217,6 +219,8 @@ class Checker:
         # Warnings count only where the guarantees allow a loss without an error.
         warns = not path.reader.group or path.had("full")
         counted = count(ANY_COUNT if warns else LOST, path.runs)
+        # Every run counts the failed records of earlier runs again.
+        counted += sum(max((count(KEPT, [run]) for run in path.runs if run.role is server), default=0) for server in path.servers)
         if len(missing) > counted and not (warns and (was_killed or any(server.quiet for server in path.servers))):
             self.violate(1, f"{path.name}: {names(missing)} are missing, and messages count {counted}")
         missing = [record for record in missing if not self.may_be_lost(path, record)]
@@ -242,7 +246,9 @@ class Checker:
 
     def check_exit(self, history, run):
         """Guarantee 2: a producer's status and messages cover the records that it left unfinished."""
-        reported = count(LOST, [run]) + count(UNPROCESSED, [run])
+        reported = count(LOST, [run]) + count(UNPROCESSED, [run]) + count(KEPT, [run])
+        if history.server.data and any(DROPPED.search(message) for message in run.messages):
+            self.violate(5, f"{run.name} dropped a failed record from --data")
         if run.status == 0 and (reported or count(MISSED, [run])):
             self.violate(2, f"{run.name} reported unfinished records, but exited with status 0")
         if run.purpose == "drain" and count(UNPROCESSED, [run]):

@@ -245,7 +245,7 @@ void messages_on_spool(void *self, struct spool_notice notice)
 			messages->has_retention ? hint : "");
 	} else if (notice.kind == SPOOL_NOTICE_ABANDONED) {
 		warn("'%s' stays full, because no consumer gets %" PRIu64 " older records; to free it, read "
-		     "them with 'mosaik-consume --from %" PRIu64 " --to %" PRIu64 "'",
+		     "them with 'mosaik-consume --ack --from %" PRIu64 " --to %" PRIu64 "'",
 			data, notice.records, notice.offset, notice.offset + notice.records);
 	} else if (notice.kind == SPOOL_NOTICE_STALE_OFFSETS) {
 		warn("the disk of '%s' is too full to store the offsets; the next run may redeliver records, "

@@ -560,7 +560,7 @@ nul_is_dead_lettered() {
 	close_gate
 	patient=(--linger 0.1)
 	serve --data d
-	background mosaik-consume --to end s -- sh -c 'cat >out; flock -s gate true'
+	background mosaik-consume --ack --to end s -- sh -c 'cat >out; flock -s gate true'
 	eventually test -s out
 	after_housekeeping
 	open_gate

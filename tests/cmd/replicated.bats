@@ -15,7 +15,7 @@ replica() { # N [OPTION...]
 prints() { [ "$("${@:2}" | xargs)" = "$1" ]; } # WORDS COMMAND...
 has_lines() { [ "$(wc -l <"$2")" -eq "$1" ]; } # COUNT FILE
 publish() { mosaik-produce --replicated -w "$(scaled 60)" orders "$@"; }
-read_all() { mosaik-consume --to end -W "$(scaled 60)" orders "$@"; }
+read_all() { mosaik-consume --to end -w "$(scaled 60)" -W "$(scaled 60)" orders "$@"; }
 stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
 crash() { kill -KILL "$1" && status_of "$1"; }
 
@@ -188,7 +188,7 @@ open_publisher() { # [OPTION...]
 	[[ $output == *": 2 records were missed"* ]]
 	run -65 --separate-stderr read_all --from 5
 	[[ $output == $'8\n9' && $stderr == *"3 records were missed"* ]]
-	run -0 --separate-stderr mosaik-consume --as billing -c 2 orders
+	run -65 --separate-stderr mosaik-consume --as billing -c 2 orders
 	[[ $output == $'8\n9' && $stderr == *"up to 6 records were missed"* ]]
 	stream keep 1s
 	eventually prints "10 10 1s" stream info -o first,next,keep
@@ -329,7 +329,7 @@ open_publisher() { # [OPTION...]
 
 @test "a member warns if it exits without a leader, and an election does not let another one change the filter" {
 	run -69 mosaik-consume --as billing --idle 100ms orders
-	[[ $output == *"no producer or leader answers"* ]]
+	[[ $output == *"a producer or leader does not answer"* ]]
 	replica 1
 	printf '%s\n' a b | publish
 	mkfifo gate

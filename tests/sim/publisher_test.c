@@ -58,6 +58,7 @@ struct run {
 	uint64_t first; /* number of its first record from the pipe */
 	uint64_t enqueued; /* the end of the inbox when the input ended; 0: it has not ended */
 	uint64_t ticket_put, ticket_synced;
+	struct range abandoned; /* offsets of the last such warning that the operator has not acted on */
 	msec close_by;
 	bool needs_turn;
 	bool is_input_invalid;
@@ -81,6 +82,7 @@ struct world {
 	uint64_t received[PLACES], missed[PLACES]; /* records */
 	uint64_t filtered; /* records that only a filter has passed; they must stay, but do not affect the outcome */
 	bool is_fan_out; /* several readers get each record, so a repetition is no redelivery */
+	bool has_replayed; /* the second reader is that of read_abandoned */
 	struct run *run; /* NULL: none */
 	struct sim_event wake, disk;
 	bool is_disk_busy;
@@ -274,6 +276,13 @@ static void on_notice(void *self, struct spool_notice notice)
 	struct world *world = self;
 
 	world->count[FULL_DISKS] += notice.kind == SPOOL_NOTICE_FULL;
+	if (notice.kind != SPOOL_NOTICE_ABANDONED)
+		return;
+	/* A successor starts where its predecessor stopped. So only acknowledgements that were not stored can be missing. */
+	world->run->abandoned = (struct range){notice.offset, notice.offset + notice.records};
+	for (uint64_t offset = notice.offset; offset < world->run->abandoned.end; offset++)
+		expect(world, is_finished(&world->fate[world->journal.number[offset]]), "an unfinished record is abandoned",
+			offset);
 }
 
 static void write_letters(struct world *world, struct bytes rest)
@@ -466,6 +475,12 @@ static void on_disk(struct sim *sim, void *subject)
 
 /* ---- consumers ---- */
 
+/* A reader of a range gets no marks, and ends at its limit. */
+static bool is_replaying(const struct world *world, const struct node *node)
+{
+	return world->has_replayed && node == world->sim->node[SECOND_READER].node;
+}
+
 static void consume(struct world *world, struct node *node, const struct streams_fact *fact)
 {
 	struct bytes rest = fact->records, record;
@@ -476,7 +491,7 @@ static void consume(struct world *world, struct node *node, const struct streams
 		bool fails = world->is_group && (world->keeps_letters || (world->keeps_failed && !world->is_calm)) &&
 			number % 16 == 7;
 
-		check_delivery(world, offset, number, offset < fact->again);
+		check_delivery(world, offset, number, offset < fact->again || is_replaying(world, node));
 		world->fate[number].is_processed = !fails;
 		if (world->is_group)
 			node_done(node, fact->link, offset, fails ? TASK_FAILED : TASK_DONE);
@@ -515,7 +530,8 @@ static bool turn(struct sim *sim, struct sim_node *node)
 			look(node->node, &fact.stream);
 		else if (fact.stream.kind == CONSUMER_BATCH)
 			consume(world, node->node, &fact.stream);
-		if (fact.stream.kind == CONSUMER_ENDED && world->is_raw && node->place != ONLOOKER)
+		if (fact.stream.kind == CONSUMER_ENDED && world->is_raw && node->place != ONLOOKER &&
+			!is_replaying(world, node->node))
 			check_raw_end(world, &fact.stream.about);
 		if (fact.stream.kind == CONSUMER_ENDED)
 			node_acknowledge(node->node, fact.stream.link);
@@ -629,6 +645,20 @@ static void run_faults(struct world *world)
 	}
 }
 
+/* A spool never deletes a record without a stored acknowledgement. If such records fill it, its warning names this command. */
+static void read_abandoned(struct world *world)
+{
+	struct range range = world->run->abandoned;
+
+	world->has_replayed = true;
+	world->run->abandoned = (struct range){0, 0};
+	trace(world, "read abandoned records from offset", range.first);
+	if (world->sim->node[SECOND_READER].node)
+		sim_crash(world->sim, SECOND_READER, false);
+	start_plain(world, SECOND_READER,
+		(struct consumer_options){.from = {ORIGIN_RECORD, range.first}, .to = {LIMIT_OFFSET, range.end}});
+}
+
 static void settle(struct world *world)
 {
 	struct sim *sim = world->sim;
@@ -643,6 +673,8 @@ static void settle(struct world *world)
 		start(world, SOURCE);
 		if (world->keeps_failed && world->run)
 			world->count[RETRIES] += producer_retry_group(world->run->publisher.spool.producer, &group);
+		if (world->run && world->run->abandoned.end > 0)
+			read_abandoned(world);
 		sim_run_until(sim, sim->now + 500);
 	}
 	expect(world, world->is_complete, "the stream does not complete after the faults", count_unfinished(world));
@@ -674,25 +706,31 @@ static const char *close_world(struct world *world)
 	return world->failure;
 }
 
+static const char *play_seed(struct world *world, uint64_t seed, uint64_t *count)
+{
+	world->is_raw = seed % 3 == 0;
+	open_world(world, seed);
+	world->count = count;
+	world->is_durable = below(world, 4) > 0;
+	world->is_group = below(world, 3) > 0;
+	world->keeps_letters = below(world, 2) == 0;
+	world->keeps_failed = world->is_durable && world->is_group && !world->keeps_letters && seed % 5 < 2;
+	world->journal.capacity = world->capacity = below(world, 3) == 0 ? 1u << 30 : 40000 + below(world, 40000);
+	trace(world, "journal", world->is_durable);
+	trace(world, "consumer group", world->is_group);
+	trace(world, "dead-letter file", world->keeps_letters);
+	if (seed % 4 == 1)
+		start_plain(world, ONLOOKER, (struct consumer_options){.peeks = true});
+	run_faults(world);
+	settle(world);
+	return close_world(world);
+}
+
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
-	struct world world = {.is_verbose = is_verbose, .is_raw = seed % 3 == 0};
+	struct world world = {.is_verbose = is_verbose};
 
-	open_world(&world, seed);
-	world.count = count;
-	world.is_durable = below(&world, 4) > 0;
-	world.is_group = below(&world, 3) > 0;
-	world.keeps_letters = below(&world, 2) == 0;
-	world.keeps_failed = world.is_durable && world.is_group && !world.keeps_letters && seed % 5 < 2;
-	world.journal.capacity = world.capacity = below(&world, 3) == 0 ? 1u << 30 : 40000 + below(&world, 40000);
-	trace(&world, "journal", world.is_durable);
-	trace(&world, "consumer group", world.is_group);
-	trace(&world, "dead-letter file", world.keeps_letters);
-	if (seed % 4 == 1)
-		start_plain(&world, ONLOOKER, (struct consumer_options){.peeks = true});
-	run_faults(&world);
-	settle(&world);
-	return close_world(&world);
+	return play_seed(&world, seed, count);
 }
 
 static const struct seed_runner runner = {run_seed, 120, counter_name, COUNTERS};
@@ -711,6 +749,21 @@ static void a_redelivery_stays_marked_after_a_reconnection(void **state)
 
 	(void)state;
 	assert_null(run_seed(234, false, count));
+}
+
+/* A reader crashes, its successor connects, and the producer crashes before it has stored the first reader's offset. */
+static void a_spool_that_lost_acknowledgements_continues_after_the_advised_read(void **state)
+{
+	static const uint64_t seed[] = {823, 1938};
+	uint64_t count[COUNTERS] = {0};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof seed / sizeof *seed; i++) {
+		struct world world = {0};
+
+		assert_null(play_seed(&world, seed[i], count));
+		assert_true(world.has_replayed);
+	}
 }
 
 /* ---- scenarios with several readers ---- */
@@ -855,7 +908,8 @@ int main(int argc, char **argv)
 		SCENARIO(filtered_records_wait_for_a_later_group), SCENARIO(a_backlog_outlasts_any_number_of_restarts),
 		SCENARIO(a_successor_takes_over_before_the_crash_is_noticed), SCENARIO(waiting_consumers_get_the_first_record),
 		SCENARIO(a_waiting_consumer_that_connects_too_late_reports_the_gap),
-		cmocka_unit_test(a_redelivery_stays_marked_after_a_reconnection)};
+		cmocka_unit_test(a_redelivery_stays_marked_after_a_reconnection),
+		cmocka_unit_test(a_spool_that_lost_acknowledgements_continues_after_the_advised_read)};
 
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ enum spool_phase {
 
 struct spool_notice {
 	enum {
-		SPOOL_NOTICE_FULL, /* the input waits for space; at most once a minute. `group`, if any, needs the oldest record */
+		SPOOL_NOTICE_FULL, /* the input waits for space; at most once a minute. A `group` holds it from `offset` */
 		SPOOL_NOTICE_ABANDONED, /* `records` from `offset` on keep the disk full, and no known reader gets them */
 		SPOOL_NOTICE_STALE_OFFSETS, /* the final offsets did not fit */
 		SPOOL_NOTICE_FAILED, /* `error`; sent once */

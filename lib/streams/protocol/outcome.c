@@ -243,7 +243,7 @@ static const struct subscription *longest_awaited(const struct producer *produce
 	const struct subscription *longest = NULL;
 
 	TABLE_EACH (const struct subscription, subscription, &producer->subscriptions)
-		if (subscription->is_awaited && subscription->crew == crew &&
+		if (subscription->pause_reported_at != 0 && subscription->crew == crew &&
 			(longest == NULL || subscription->quiet_since < longest->quiet_since))
 			longest = subscription;
 	return longest;

@@ -322,7 +322,7 @@ struct subscription {
 	msec since;
 	msec quiet_since;                      /* when a timer last saw progress */
 	msec may_pause_until;                  /* each tick extends it while a pause is permitted */
-	bool is_awaited;                       /* the producer has waited for that pause for longer than its patience */
+	msec pause_reported_at;                /* by PRODUCER_AWAITS_SLOW; 0: the producer has not waited that long for it */
 	bool progressed;                       /* acknowledgements came since then: sent() is not told the time */
 	bool ended;
 	struct stream_timer timer;

@@ -84,12 +84,12 @@ static bool may_pause(const struct subscription *subscription)
 
 static void report_pause(struct subscription *subscription, msec now, msec limit)
 {
-	bool was_awaited = subscription->is_awaited;
-
-	subscription->is_awaited = now >= msec_after(subscription->quiet_since, limit) && may_pause(subscription) &&
-		holds_up_producer(subscription);
-	if (subscription->is_awaited && !was_awaited)
+	if (now < msec_after(subscription->quiet_since, limit) || !may_pause(subscription) || !holds_up_producer(subscription)) {
+		subscription->pause_reported_at = 0;
+	} else if (subscription->pause_reported_at == 0) {
+		subscription->pause_reported_at = now;
 		producer_put_fact(subscription->producer, PRODUCER_AWAITS_SLOW)->peer = subscription->link->peer;
+	}
 }
 
 void producer_set_input(struct producer *producer, enum producer_input input)
@@ -249,7 +249,8 @@ static void put_on_link(struct subscription *subscription, struct blob *message,
 void subscription_wake(struct subscription *subscription, msec now)
 {
 	subscription->quiet_since = now;   /* idle time is no stall */
-	subscription->progressed = subscription->is_awaited = false;
+	subscription->progressed = false;
+	subscription->pause_reported_at = 0;
 	arm(subscription, now);
 }
 

@@ -102,7 +102,8 @@ static void warn_refusal(struct messages *messages, const struct streams_fact *f
 	if (fact->verdict.lacks)
 		rule_words(&fact->verdict, words);
 	else if (fact->lacks_space)
-		snprintf(words, sizeof words, "the disk is too full to store a new consumer group");
+		snprintf(words, sizeof words, "the disk is too full to store a new consumer group, or over %d are absent",
+			STREAM_NAMES_MAX);
 	else if (fact->reason == ERROR_NO_CAPACITY)
 		snprintf(words, sizeof words, "--max-consumers and --max-waiting are both reached");
 	else
@@ -343,11 +344,10 @@ int messages_print_outcome(const struct messages *messages, msec now, const stru
 		report(word, NULL, "%" PRIu64 " records are unprocessed; the next run with --data %s delivers them",
 			outcome->unprocessed, messages->settings->data);
 	if (outcome->kept > 0)
-		report("failed",
-			(const char *const[]){
-				"to redeliver them, run the producer with --follow, and then 'mosaik node retry STREAM'",
-				"to delete them, run 'mosaik node dismiss STREAM' instead", NULL},
-			"%" PRIu64 " records have failed, and are kept in '%s'", outcome->kept, messages->settings->data);
+		report("failed", NULL,
+			"%" PRIu64 " records have failed, and are kept in '%s'; run the producer with --follow, "
+			"and then 'mosaik node retry STREAM' or 'mosaik node dismiss STREAM'",
+			outcome->kept, messages->settings->data);
 	if (status != EXIT_YES)
 		return status;
 	if (lacks_consumer && outcome->lacks_acknowledgement)

@@ -155,14 +155,24 @@ static void await_members(struct crew *crew, msec now)
 	stream_timer_set(producer->streams, &crew->timer, msec_after(now, readers_patience(producer)));
 }
 
+static bool is_spool(const struct producer *producer)
+{
+	return producer->past != NULL && producer->past->is_spool;
+}
+
+/* A spool deletes no group that has records. It refuses new groups instead. */
 static void evict_longest_absent(struct producer *producer)
 {
-	struct crew *crew = crew_of(producer->absent.next);
-	struct streams_fact *fact = producer_put_fact(producer, PRODUCER_EVICTED);
+	LIST_EACH_OF (struct crew, crew, place, &producer->absent) {
+		if (is_spool(producer) && account_first_needed(crew->account) < producer->next)
+			continue;
+		struct streams_fact *fact = producer_put_fact(producer, PRODUCER_EVICTED);
 
-	fact->group = crew->account->name;
-	fact->untaken = account_backlog(crew->account, producer->next);
-	crew_delete(crew);
+		fact->group = crew->account->name;
+		fact->untaken = account_backlog(crew->account, producer->next);
+		crew_delete(crew);
+		return;
+	}
 }
 
 static void stop_waiting(struct crew *crew)
@@ -258,7 +268,11 @@ bool crew_can_be_stored(const struct producer *producer, const struct wish *wish
 {
 	if (producer->options.is_leader)
 		return crew_find(producer, &wish->name) != NULL || leader_has_room_for_group(producer);
-	return wish->room == 0 || producer->offsets_limit == 0 || crew_find(producer, &wish->name) != NULL ||
+	if (wish->room == 0 || crew_find(producer, &wish->name) != NULL)
+		return true;
+	if (producer->absent_count > STREAM_NAMES_MAX)
+		return false;
+	return producer->offsets_limit == 0 ||
 		ledger_fits_new_group(&producer->ledger, wish->label, wish->criteria, &wish->mode, producer->offsets_limit);
 }
 

@@ -609,7 +609,7 @@ bool crew_is_done(const struct crew *crew);
 void crew_note_cursor(struct crew *crew);                      /* its cursor or its presence has changed */
 /* Not OK: the group has another filter or order, or the producer and the subscriber disagree about answers. */
 enum error crew_refusal(const struct producer *producer, const struct wish *wish);
-/* false: the wish would create a group for which the owner's disk has no room. */
+/* false: the wish would create a group for which the owner's disk has no room, or too many groups are absent. */
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish);
 /* Makes a subscriber, which is in the producer's table, a member of its group. Its criteria are freed. */
 void crew_join(struct subscription *worker, msec now, const struct wish *wish);

@@ -528,6 +528,35 @@ static void a_spool_needs_the_backlog_of_an_absent_group_that_another_reader_has
 	scene_free(&scene);
 }
 
+static void a_spool_refuses_a_new_group_instead_of_deleting_the_backlog_of_an_absent_one(void **state)
+{
+	struct disk disk = {.is_spool = true};
+	struct scene scene = {.mesh = mesh_new(3, 7), .written = JOBS};
+	struct ledger ledger;
+	size_t groups = 0;
+
+	(void)state;
+	ledger_init(&ledger, 0, JOBS);
+	for (uint64_t n = 0; n < STREAM_NAMES_MAX + 2; n++) {
+		struct account *group = ledger_open_account(&ledger, n == 1 ? JOBS : 0, NULL);
+
+		group->is_group = true;
+		bytes_put_be64(group->name.byte, n + 1);
+	}
+	ledger_encode(&ledger, &disk.offsets);
+	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
+	start(&scene, &disk);
+	mesh_sleep(scene.mesh, 2 * stored.max_stall);
+	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(scene.producer, scene.mesh->now, &group);
+		groups++)
+		assert_int_equal(group.records, JOBS);
+	assert_int_equal(groups, STREAM_NAMES_MAX + 1);
+	assert_int_equal(work_off(&scene, &disk, JOBS), 0);
+	ledger_fini(&ledger);
+	buffer_fini(&disk.offsets);
+	scene_free(&scene);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -544,6 +573,7 @@ int main(void)
 		cmocka_unit_test(a_failed_record_lets_the_stream_end_but_not_complete_until_it_is_dismissed),
 		cmocka_unit_test(retention_does_not_wait_for_a_failed_record),
 		cmocka_unit_test(a_spool_needs_the_backlog_of_an_absent_group_that_another_reader_has_acknowledged),
+		cmocka_unit_test(a_spool_refuses_a_new_group_instead_of_deleting_the_backlog_of_an_absent_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

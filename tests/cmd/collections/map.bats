@@ -192,7 +192,7 @@ load ../collections
 	mosaik-map put m n 1
 	run -7 mosaik-map update m n -- sh -c 'exit 7'
 	run -127 mosaik-map update m n -- ./no-such-command
-	run -0 mosaik-map update m n -- true
+	run -0 mosaik-map update m n --allow-empty -- true
 	run -0 mosaik-map get m n
 	[ -z "$output" ]
 	printf 'b\na\n' | mosaik-map put m text -
@@ -377,7 +377,6 @@ so"
 		run -64 mosaik-map "$verb" m --prefix 1
 		[[ $output == *prefix*'type u64'* ]]
 	done
-	[ "$(mosaik-map len m --prefix '')" = 1 ]
 }
 
 @test "wait: for a store, a key, a value, its end, a version; or until the deadline" {

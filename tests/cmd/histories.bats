@@ -233,8 +233,8 @@ hang_in_archive() {
 	run -64 mosaik-pqueue dump conf --archive "$archive"
 }
 
-@test "a node that bootstraps although a named peer is silent logs a warning" {
-	background mosaik-map serve conf --lan -p "$(free_address)" <>silence 2>a.err
+@test "a node that bootstraps with --expect 1 although a named peer is silent logs a warning" {
+	background mosaik-map serve conf --lan --expect 1 -p "$(free_address)" <>silence 2>a.err
 	eventually grep -q "bootstrapped a new, empty map 'conf' although 1 of 1 named peers did not answer" a.err
 }
 

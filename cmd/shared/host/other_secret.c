@@ -59,12 +59,11 @@ void other_secret_open(struct participant *participant, msec now, const struct a
 
 	if (!opening->other_secret[0])
 		return;
-	participant->other_secret =
-		(struct other_secret){memory_copy_text(opening->other_secret), now + CHECK_EVERY, opening->scope};
+	participant->other_secret = (struct other_secret){memory_copy_text(opening->other_secret), now + CHECK_EVERY,
+		opening->scope};
 	warn("'%s' holds %s '%s' of another network secret, which is not served%s. Restore that secret, move the data with "
 	     "'mosaik node rekey', or delete that directory",
-		opening->other_secret, options->kind, options->name,
-		consequence(participant));
+		opening->other_secret, options->kind, options->name, consequence(participant));
 	participant_faults_set_coded(participant, TOPIC, FAULT_OTHER_SECRET,
 		"has data of another network secret: restore that secret, or run 'mosaik node rekey'");
 }

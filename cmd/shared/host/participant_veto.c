@@ -30,7 +30,8 @@ static void report_wait(const struct participant *participant, const char *silen
 		return;
 	}
 	snprintf(text, sizeof text,
-		"is not served: the peer %.80s may have it, and has not answered. To start empty anyway, add --expect 1", silent);
+		"is not served: the peer %.80s may have it, and has not answered. To start empty anyway, add --expect 1",
+		silent);
 	warn("%s '%s' %s", options->kind, options->name, text);
 	participant_faults_set_coded(participant, TOPIC, FAULT_NOT_SERVED, text);
 }
@@ -56,8 +57,8 @@ void participant_veto_turn(struct participant *participant, msec now)
 		return;
 	bool is_cautious = participant_veto_is_cautious(participant);
 	const char *silent = is_cautious ? participant->options.silent_peer(participant->session, address) : NULL;
-	bool has_old_copy =
-		participant->quarantine.phase != QUARANTINE_NONE || (is_cautious && other_secret_shares_directory(participant));
+	bool has_old_copy = participant->quarantine.phase != QUARANTINE_NONE ||
+		(is_cautious && other_secret_shares_directory(participant));
 
 	if (veto->is_cast != (silent || has_old_copy)) {
 		veto->is_cast = !veto->is_cast;

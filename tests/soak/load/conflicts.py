@@ -15,7 +15,8 @@ from .world import World
 
 def serve_outside(world: World, peers: str) -> Command:
     return Command(world.session, ["mosaik-map", "serve", world.split.name, "--data", "outsider", "--name", "outsider", "-q",
-                                   "--expect", 1, "--bind", f"{world.cluster.address}:7710"], 4 * DEADLINE, MOSAIK_PEERS=peers)
+                                   "--expect", 1, "--leave", "--bind", f"{world.cluster.address}:7710"],
+                   4 * DEADLINE, MOSAIK_PEERS=peers)
 
 
 def stop(replica: Command) -> None:

@@ -60,10 +60,10 @@ stubborn_job() {
 	mosaik-pqueue push q 1 a "$child; exit 3"
 	run -3 mosaik-pqueue take q --retry 0 -- sh
 	flock -n lock true
-	printf '%s\n' 'set -m' "$child; exit 3" | mosaik-pqueue push q 1 a -      # the child gets its own process group
+	printf '%s\n' 'set -m' "$child; exit 3" | mosaik-pqueue push q 1 a - --replace   # the child gets its own process group
 	run -3 mosaik-pqueue take q --retry 0 -- bash
 	flock -n lock true
-	mosaik-pqueue push q 1 a "$child; mosaik-pqueue set q a 'echo changed'"
+	mosaik-pqueue push q 1 a "$child; mosaik-pqueue set q a 'echo changed'" --replace
 	run -123 mosaik-pqueue take q -- sh
 	flock -n lock true
 	[ "$(mosaik-pqueue take q -- sh)" = changed ]

@@ -287,7 +287,7 @@ try_item() {
 }
 
 @test "a reload corrects the options of a store that is not open" {
-	echo 'serve map conf' >conf
+	echo 'serve map conf --expect 1' >conf
 	start 1
 	mosaik-map put conf a 1 -w "$(scaled 20)"
 	end TERM 1
@@ -361,7 +361,7 @@ try_item() {
 }
 
 @test "drop deletes only a store that is not served, and the last replica of an empty store leaves" {
-	printf 'serve pqueue jobs -T u64:str:json --capacity 5 --lan\nserve map conf --expect 1\n' >conf
+	printf 'serve pqueue jobs -T u64:str:json --capacity 5 --lan --expect 1\nserve map conf --expect 1\n' >conf
 	start 1
 	mosaik-map put conf a 1 -w "$(scaled 20)"
 	mosaik-pqueue push jobs 1 a '{}' -w "$(scaled 20)"
@@ -382,7 +382,7 @@ try_item() {
 }
 
 @test "drop deletes a plain group, and a removed directory adds no internal line to the log" {
-	printf 'serve group events --lan\nserve map conf --lan\n' >conf
+	printf 'serve group events --lan --expect 1\nserve map conf --lan --expect 1\n' >conf
 	start 1
 	mosaik-group propose events x -w "$(scaled 20)"
 	mosaik-map put conf a 1 -w "$(scaled 20)"

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/encoding.h"
 #include "core/base/memory.h"
-#include "core/base/one_line.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/host_config.h"
 #include "cmd/shared/options/network_file.h"
@@ -222,9 +222,11 @@ static void put_config(const struct join_files *files, const struct join_content
 {
 	struct buffer text = {0};
 	struct word_list words;
+	const char *problem;
 
 	read_config(files->peers.path, &text, &words);
-	buffer_append(out, is_utf16(buffer_bytes(&text)) ? one_line(text.data, text.size) : buffer_bytes(&text));
+	if (encoding_decode(buffer_bytes(&text), out, &problem) != OK)
+		fail(EXIT_CONFIG, "config", NULL, "'%s': %s", files->peers.path, problem);
 	if (out->size > 0 && out->data[out->size - 1] != '\n')
 		buffer_append(out, bytes_of_text("\n"));
 	put_line(out, files->network.option, bytes_of_text(files->network.path));

@@ -51,8 +51,7 @@ static struct text_in *read_lines(void)
 		fail(EXIT_DATA, "too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX);
 	text_in_put(text, buffer_bytes(&input));
 	buffer_fini(&input);
-	if (!text_in_end(text))
-		warn(TEXT_MIXED);
+	text_in_end(text);
 	return text;
 }
 

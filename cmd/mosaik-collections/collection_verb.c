@@ -12,7 +12,7 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/lease/job_claim.h"
 #include "cmd/shared/values/values.h"
-#include "cmd/shared/formats/text_in.h"
+#include "core/base/encoding.h"
 
 #define PRINT_AT (64u * 1024)     /* bytes of output that are collected before they are written */
 
@@ -20,21 +20,14 @@
  * mark or as UTF-16. */
 static struct bytes input_of(enum type type, struct buffer *input)
 {
-	struct bytes whole = buffer_bytes(input), all;
 	struct buffer decoded = {0};
-	struct text_in *text;
 
 	if (type == TYPE_BYTES || type == TYPE_STR)
-		return whole;
-	text = text_in_new(TEXT_LINES, GROUP_COMMAND_MAX * 2);
-	text_in_put(text, whole);
-	text_in_end(text);
-	if (text_in_all(text, &all) == TEXT_RECORD) {
-		buffer_append(&decoded, all);
-		buffer_fini(input);
-		*input = decoded;
-	}
-	text_in_free(text);
+		return buffer_bytes(input);
+	/* Otherwise its mark makes the value invalid. */
+	if (encoding_decode(buffer_bytes(input), &decoded, NULL) == OK)
+		buffer_assign(input, buffer_bytes(&decoded));
+	buffer_fini(&decoded);
 	return values_trimmed(type, buffer_bytes(input));
 }
 

@@ -132,7 +132,7 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		return false;
 	if (body.size >= mark && memcmp(body.data, BYTE_ORDER_MARK, mark) == 0)
 		body = bytes_of(body.data + mark, body.size - mark);
-	if (!document_read(body.size > 0 ? body : bytes_of_text("{}"), DOCUMENT_AS_GIVEN, &out->object, &fault))
+	if (!document_read_envelope(body.size > 0 ? body : bytes_of_text("{}"), &out->object, &fault))
 		return api_fail(error, 400, "json", "the body is not JSON in UTF-8: %s, at byte %zu", fault.what, fault.at);
 	if (!api_body_read(buffer_bytes(&out->object), form, out->member, error))
 		return false;

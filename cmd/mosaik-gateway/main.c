@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/encoding.h"
 #include "mesh/access/access.h"
 #include "core/base/minmax.h"
-#include "cmd/shared/formats/text_in.h"
 #include "cmd/mosaik-gateway/api_guard.h"
 #include "cmd/mosaik-gateway/lock_peers.h"
 #include "cmd/mosaik-gateway/routes.h"
@@ -33,18 +33,18 @@
 
 static struct id read_token(const char *path)
 {
-	struct text_in *text = text_in_new(TEXT_LINES, TOKEN_FILE_MAX);
-	struct buffer content = {0};
+	struct buffer content = {0}, text = {0};
 	int reason = file_read_path(path, TOKEN_FILE_MAX, &content);
+	const char *problem;
 	struct bytes token;
 	struct stat status;
 	struct id hash;
 
 	if (reason != 0)
 		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, strerror(reason));
-	text_in_put(text, buffer_bytes(&content));
-	text_in_end(text);
-	token = text_in_all(text, &token) == TEXT_RECORD ? values_trimmed(TYPE_JSON, token) : bytes_of(NULL, 0);
+	if (encoding_decode(buffer_bytes(&content), &text, &problem) != OK)
+		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, problem);
+	token = values_trimmed(TYPE_JSON, buffer_bytes(&text));
 	if (!api_guard_is_token(token))
 		fail(EXIT_CONFIG, "token", NULL,
 			"'%s' must contain one token of %d to %d ASCII characters without spaces, "
@@ -55,8 +55,8 @@ static struct id read_token(const char *path)
 	if (token.size > 0 && (token.data[0] == '"' || token.data[0] == '\''))
 		warn("the token in '%s' includes its quotes", path);
 	hash = id_hash(token);
-	text_in_free(text);
-	buffer_fini(&content);
+	buffer_fini_secret(&text);
+	buffer_fini_secret(&content);
 	return hash;
 }
 

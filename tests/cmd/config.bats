@@ -86,9 +86,9 @@ serves() { [ "$(stores)" = "$1" ]; }
 	text a | iconv -f UTF-8 -t UTF-16LE >conf
 	run -78 mosaik-bootstrap --config conf --check
 	[[ $output == *"line 1: "*"save the file as UTF-8"* ]]
-	{ printf 'tag a\n# comment' | iconv -f UTF-8 -t UTF-16 && echo 'serve map abc'; } >conf
-	run -0 mosaik-bootstrap --config conf --check
-	[[ $output == *"warning: the last line"*"appended ASCII"* ]]
+	{ printf 'tag a\n# comment' | iconv -f UTF-8 -t UTF-16 && echo 'serve map ab'; } >conf
+	run -78 mosaik-bootstrap --config conf --check
+	[[ $output == *"line 2: the text ends inside a character"* ]]
 }
 
 @test "a reload refuses a truncated file as --check does, and logs each store that it leaves" {

@@ -331,3 +331,12 @@ has_waiters() { [ "$(mosaik-group locks -o name,waiters)" = "app/l	$1" ]; }
 	[ "$(jq .token granted)" -gt "$(<held)" ]
 	mosaik-group lock app/l --try -- true
 }
+
+@test "a request may carry a JSON value of the greatest depth, but no deeper one" {
+	daemon 'map m -T str:json'
+	gateway g
+	deepest=$(printf '%2048s' '' | tr ' ' '[')$(printf '%2048s' '' | tr ' ' ']')
+	post 200 map/m/txn "{\"steps\":[{\"op\":\"put\",\"key\":\"k\",\"value\":$deepest}]}"
+	post 400 map/m/put "{\"key\":\"k\",\"value\":[$deepest]}"
+	[ "$(mosaik-map get m k)" = "$deepest" ]
+}

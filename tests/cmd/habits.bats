@@ -621,10 +621,13 @@ positions_work() { # REWIND_COMMAND...
 	ready mosaik-map serve m --lan -b "$address"
 	(umask 077 && echo "$MOSAIK_NETWORK" >net && : >net.peers)
 	for format in 'cat' 'sed s/$/\\r/' 'sed 1s/^/\\xef\\xbb\\xbf/' 'sed 1s/$/\\x20/' 'tr \\n \\r' 'iconv -t UTF-16' \
-		'iconv -t UTF-16BE' 'iconv -t UTF-32' 'sed 1i#\ für\ uns | iconv -f UTF-8 -t UTF-16' tac 'sed s/.*/\"\&\"/'; do
+		'iconv -t UTF-32' 'sed 1i#\ für\ uns | iconv -f UTF-8 -t UTF-16' tac 'sed s/.*/\"\&\"/'; do
 		printf '# mosaik peers\n%s\n' "$address" | sh -c "$format" >net.peers
 		mosaik-map put m k "$format" --no-local --network-file net -w "$(scaled 60)"
 	done
+	printf '# mosaik peers\n%s\0\n' "$address" >net.peers
+	run -78 mosaik-map len m --no-local --network-file net
+	[[ $output == *'contains a NUL byte'* ]]
 }
 
 @test "quotes or a comment in a network file get a warning" {

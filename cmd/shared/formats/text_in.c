@@ -1,8 +1,8 @@
 /*
  * text_in.c - see text_in.h.
  *
- *      put -> raw -> decode -> data  [ done | last record | next ... | partly here ]
- *                                           ^ last.start  ^ start
+ *      put -> decode -> data  [ done | last record | next ... | partly here ]
+ *                                    ^ last.start  ^ start
  *
  * What cannot be decoded ends the input where it stands: the records before it still come.
  */
@@ -11,11 +11,9 @@
 #include <string.h>
 
 #include "core/base/check.h"
+#include "core/base/encoding.h"
 #include "core/base/memory.h"
-
-#define GAPS_SIZE 4u /* bytes that show UTF-16 without a byte-order mark */
-
-enum encoding { ENCODING_OPEN, ENCODING_BYTES, ENCODING_LITTLE, ENCODING_BIG };
+#include "core/wire/json_scan.h"
 
 enum layout {
 	LAYOUT_OPEN,    /* the first value decides */
@@ -30,21 +28,15 @@ enum layout {
 /* How far a value was looked through that is not whole yet. */
 struct scan {
 	size_t at; /* from the value's start on */
-	size_t depth;
-	bool in_string;
-	bool is_escaped;
-	bool is_word;  /* a number, true, false or null */
-	bool has_begun;
+	struct json_skip skip;
 };
 
 struct text_in {
 	enum text_form form;
 	size_t record_max;
-	enum encoding encoding;
-	struct buffer raw; /* too little of it is here to be decoded */
+	struct encoding_reader decoder; /* its problem lies behind `data` */
 	struct buffer data;
 	bool ended;
-	const char *fault; /* why nothing could be decoded behind `data`; NULL: nothing is wrong */
 	bool is_foreign;
 	size_t start;       /* of the next record */
 	uint64_t line;      /* on which it begins */
@@ -78,123 +70,17 @@ void text_in_free(struct text_in *text)
 {
 	if (!text)
 		return;
-	buffer_fini(&text->raw);
+	encoding_reader_fini(&text->decoder);
 	buffer_fini(&text->data);
 	memory_free(text);
 }
 
 /* ---- decoding ---- */
 
-static bool is_text_byte(uint8_t byte)
-{
-	return (byte >= 0x20 && byte <= 0x7E) || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
-/* Returns whether every second of the first bytes is NUL and the others are text, as in UTF-16. */
-static bool has_gaps(struct bytes head, size_t first)
-{
-	for (size_t i = 0; i < head.size && i < GAPS_SIZE; i++)
-		if (i % 2 == first ? !is_text_byte(head.data[i]) : head.data[i] != '\0')
-			return false;
-	return true;
-}
-
-struct mark {
-	const char *text;
-	size_t size;
-	enum encoding encoding;
-	const char *fault;
-};
-
-/* Returns whether the head is long enough to tell. *mark: the first mark that it has; size 0: none. */
-static bool find_mark(struct bytes head, bool ended, struct mark *mark)
-{
-	static const struct mark marks[] = {
-		{"\xEF\xBB\xBF", 3, ENCODING_BYTES, NULL},
-		{"\xFF\xFE\0\0", 4, ENCODING_BYTES,
-			"the file is in UTF-32: convert it with iconv -f UTF-32 -t UTF-8"},
-		{"\xFF\xFE", 2, ENCODING_LITTLE, NULL},
-		{"\xFE\xFF", 2, ENCODING_BIG, NULL},
-	};
-
-	for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
-		size_t common = head.size < marks[i].size ? head.size : marks[i].size;
-
-		if (memcmp(head.data, marks[i].text, common) != 0)
-			continue;
-		*mark = marks[i];
-		if (common == marks[i].size || !ended)
-			return common == marks[i].size;
-	}
-	*mark = (struct mark){.encoding = ENCODING_BYTES};
-	if (!has_gaps(head, 0) && !has_gaps(head, 1))
-		return true;
-	if (head.size >= GAPS_SIZE)
-		mark->fault = "the text looks like UTF-16 without a byte-order mark: convert it with "
-			      "iconv -f UTF-16LE -t UTF-8";
-	return head.size >= GAPS_SIZE || ended;
-}
-
-static void put_utf8(struct text_in *text, uint32_t code)
-{
-	uint8_t character[4];
-
-	buffer_append(&text->data, bytes_of(character, bytes_put_utf8(code, character)));
-}
-
-static uint32_t unit_at(const struct text_in *text, size_t at)
-{
-	const uint8_t *byte = text->raw.data + at;
-
-	return text->encoding == ENCODING_BIG ? (uint32_t)byte[0] << 8 | byte[1] : (uint32_t)byte[1] << 8 | byte[0];
-}
-
-/* RFC 2781: a character beyond the basic plane is two units, D800 to DBFF and then DC00 to DFFF. */
-static void decode_units(struct text_in *text)
-{
-	size_t at = 0;
-
-	while (!text->fault && text->raw.size - at >= 2) {
-		uint32_t unit = unit_at(text, at), low;
-		bool is_high = unit >= 0xD800 && unit < 0xDC00;
-
-		if (is_high && text->raw.size - at < 4)
-			break;
-		low = is_high ? unit_at(text, at + 2) : 0;
-		if ((unit >= 0xDC00 && unit < 0xE000) || (is_high && (low < 0xDC00 || low >= 0xE000)))
-			text->fault = "the UTF-16 text contains an unpaired surrogate";
-		else
-			put_utf8(text, is_high ? 0x10000 + ((unit - 0xD800) << 10) + (low - 0xDC00) : unit);
-		at += is_high ? 4 : 2;
-	}
-	buffer_drop_front(&text->raw, at);
-}
-
 static void decode(struct text_in *text, struct bytes input)
 {
-	if (text->encoding == ENCODING_BYTES) {
-		buffer_append(&text->data, input);
-	} else {
-		buffer_append(&text->raw, input);
-		decode_units(text);
-	}
-}
-
-/* Decides what the text is written in, as soon as its first bytes tell. */
-static void begin(struct text_in *text)
-{
-	struct buffer head = text->raw;
-	struct mark mark;
-
-	if (head.size == 0 || !find_mark(buffer_bytes(&head), text->ended, &mark))
-		return;
-	text->raw = (struct buffer){0};
-	text->encoding = mark.encoding;
-	text->fault = mark.fault;
-	text->is_foreign = mark.size > 0;
-	if (!text->fault)
-		decode(text, bytes_of(head.data + mark.size, head.size - mark.size));
-	buffer_fini(&head);
+	(void)encoding_reader_put(&text->decoder, input, text->ended, &text->data);
+	text->is_foreign |= encoding_reader_has_mark(&text->decoder);
 }
 
 void text_in_put(struct text_in *text, struct bytes input)
@@ -203,32 +89,13 @@ void text_in_put(struct text_in *text, struct bytes input)
 	buffer_drop_front(&text->data, text->start);
 	text->no_crlf -= text->no_crlf < text->start ? text->no_crlf : text->start;
 	text->start = text->last.start = 0;
-	if (text->fault)
-		return;
-	if (text->encoding != ENCODING_OPEN) {
-		decode(text, input);
-		return;
-	}
-	buffer_append(&text->raw, input);
-	begin(text);
+	decode(text, input);
 }
 
-/* Read as UTF-16LE, ASCII becomes CJK characters, and its last line feed one of U+0A00 to U+0A7F. */
-static bool has_appended_ascii(const struct text_in *text)
-{
-	const uint8_t *tail = text->encoding == ENCODING_LITTLE && text->data.size >= 6 ? text->data.data + text->data.size - 6 : NULL;
-
-	return tail && tail[0] >= 0xE2 && tail[0] <= 0xE7 && tail[3] == 0xE0 && (tail[4] | 1) == 0xA9;
-}
-
-bool text_in_end(struct text_in *text)
+void text_in_end(struct text_in *text)
 {
 	text->ended = true;
-	if (text->encoding == ENCODING_OPEN)
-		begin(text);
-	if (!text->fault && text->raw.size > 0)
-		text->fault = "the UTF-16 text ends inside a character";
-	return text->fault || !has_appended_ascii(text);
+	decode(text, bytes_of(NULL, 0));
 }
 
 /* ---- what both forms need ---- */
@@ -253,8 +120,8 @@ static enum text_status wait_or_end(struct text_in *text)
 {
 	if (left(text) > text->record_max)
 		return fail(text, text->joined > 0 ? open_quote : too_long);
-	if (text->fault)
-		return fail(text, text->fault);
+	if (text->decoder.problem)
+		return fail(text, text->decoder.problem);
 	return text->ended ? TEXT_END : TEXT_WAIT;
 }
 
@@ -277,7 +144,7 @@ static bool find_end(struct text_in *text, size_t *end)
 
 static bool is_from_old_mac(const struct text_in *text)
 {
-	return text->ended && !text->fault && !text->has_lf && !text->is_old_mac && left(text) > 0 &&
+	return text->ended && !text->decoder.problem && !text->has_lf && !text->is_old_mac && left(text) > 0 &&
 	       text->data.data[text->data.size - 1] == '\r';
 }
 
@@ -291,7 +158,11 @@ static enum text_status next_line(struct text_in *text, struct bytes *record)
 		text->searched = 0;
 		has_end = find_end(text, &end);
 	}
-	if (!has_end && (!text->ended || text->fault || left(text) == 0))
+	if (text->form == TEXT_LINE_STARTS && end - text->start > text->record_max) {
+		*record = bytes_of(text->data.data + text->start, text->record_max + 1);
+		return TEXT_RECORD;
+	}
+	if (!has_end && (!text->ended || text->decoder.problem || left(text) == 0))
 		return wait_or_end(text);
 	if (!has_end && text->joined > 0 && left(text) == text->joined_size)
 		return fail(text, open_quote);
@@ -345,45 +216,27 @@ static void pass_blanks(struct text_in *text)
 	text->last.line = text->line;
 }
 
-/* Takes one byte of a string or a container. Returns whether the value ends with it. */
-static bool scan_byte(struct scan *scan, uint8_t byte)
-{
-	if (scan->in_string) {
-		if (byte == '"' && !scan->is_escaped)
-			scan->in_string = false;
-		scan->is_escaped = byte == '\\' && !scan->is_escaped;
-	} else if (byte == '"') {
-		scan->in_string = true;
-	} else if (byte == '{' || byte == '[') {
-		scan->depth++;
-	} else if (byte == '}' || byte == ']') {
-		scan->depth--;
-	}
-	return !scan->in_string && scan->depth == 0;
-}
-
 /* Finds the end of the value at `start`: TEXT_RECORD, and scan.at is its size. */
 static enum text_status scan_value(struct text_in *text)
 {
 	const uint8_t *value = text->data.data + text->start;
 	struct scan *scan = &text->scan;
+	struct json_scan rest = {value + scan->at, value + left(text)};
+	enum json_stop stop;
 
-	if (!scan->has_begun)
-		*scan = (struct scan){.has_begun = true, .is_word = !is_one_of(value[0], "\"{[")};
-	while (scan->at < left(text)) {
-		uint8_t byte = value[scan->at];
-
-		if (scan->is_word && (scan->at > 0 || text->is_passing) && is_one_of(byte, " \t\r\n,]"))
-			return TEXT_RECORD;
-		if (scan->in_string && byte == '\n') /* with shorter reads, the size would have failed first */
-			return fail(text, scan->at > text->record_max && !text->is_passing ? too_long : open_string);
-		scan->at++;
-		if (!scan->is_word && scan_byte(scan, byte))
-			return TEXT_RECORD;
-	}
-	if (scan->is_word && text->ended && !text->fault)
+	do
+		stop = json_skip(&rest, &scan->skip);
+	while (stop == JSON_STOP_BAD_ESCAPE);   /* the reader of the record reports it */
+	scan->at = (size_t)(rest.at - value);
+	if (stop == JSON_STOP_LINE_FEED) /* with shorter reads, the size would have failed first */
+		return fail(text, scan->at - 1 > text->record_max && !text->is_passing ? too_long : open_string);
+	if (stop == JSON_STOP_END) {
+		scan->at += scan->at == 0 && !text->is_passing;   /* a stray delimiter is a record of its own */
 		return TEXT_RECORD;
-	if (text->ended && !text->fault)
+	}
+	if (scan->skip.place == JSON_IN_WORD && text->ended && !text->decoder.problem)
+		return TEXT_RECORD;
+	if (text->ended && !text->decoder.problem)
 		return fail(text, "the JSON value that begins here is incomplete");
 	return wait_or_end(text);
 }
@@ -461,7 +314,7 @@ static enum text_status next_value(struct text_in *text, struct bytes *record)
 		if (left(text) == 0) {
 			bool is_open = text->layout >= LAYOUT_FIRST && text->layout != LAYOUT_OVER;
 
-			return is_open && text->ended && !text->fault ? fail(text, "the JSON array is not closed")
+			return is_open && text->ended && !text->decoder.problem ? fail(text, "the JSON array is not closed")
 								      : wait_or_end(text);
 		}
 		if (text->layout == LAYOUT_OPEN) {
@@ -484,14 +337,13 @@ static enum text_status next_value(struct text_in *text, struct bytes *record)
 
 /* ---- records that are too long ---- */
 
-/* Drops everything that is here; more of the record comes. */
-static enum text_status drop_all(struct text_in *text)
+/* Drops what was looked through; more of the record comes. */
+static enum text_status drop(struct text_in *text, size_t size)
 {
-	struct scan scan = text->scan;
+	struct json_skip skip = text->scan.skip;
 
-	pass(text, left(text));
-	text->scan = scan;
-	text->scan.at = 0;
+	pass(text, size);
+	text->scan.skip = skip;
 	return wait_or_end(text);
 }
 
@@ -501,7 +353,7 @@ static enum text_status pass_line(struct text_in *text)
 
 	if (!find_end(text, &end)) {
 		text->is_passing = !text->ended;
-		return drop_all(text);
+		return drop(text, left(text));
 	}
 	pass(text, end + 1 - text->start);
 	return TEXT_RECORD;
@@ -519,7 +371,7 @@ static enum text_status pass_value(struct text_in *text)
 	else if (status == TEXT_BAD)
 		return status;
 	if (status != TEXT_RECORD)
-		return drop_all(text);
+		return drop(text, text->scan.at);
 	pass(text, text->scan.at);
 	text->layout = text->layout == LAYOUT_VALUES ? LAYOUT_VALUES : LAYOUT_BETWEEN;
 	return TEXT_RECORD;
@@ -528,7 +380,7 @@ static enum text_status pass_value(struct text_in *text)
 /* Returns TEXT_RECORD once the record is passed. */
 static enum text_status go_on_passing(struct text_in *text)
 {
-	bool is_line = text->form == TEXT_LINES || text->layout <= LAYOUT_LINES;
+	bool is_line = text->form != TEXT_JSON || text->layout <= LAYOUT_LINES;
 	enum text_status status = is_line ? pass_line(text) : pass_value(text);
 
 	text->is_passing = text->is_passing && status != TEXT_RECORD;
@@ -549,7 +401,7 @@ bool text_in_pass_long(struct text_in *text)
 
 bool text_in_is_empty(const struct text_in *text)
 {
-	return left(text) == 0 && text->raw.size == 0;
+	return left(text) == 0 && text->decoder.held_size == 0;
 }
 
 /* ---- the records ---- */
@@ -566,7 +418,7 @@ enum text_status text_in_next(struct text_in *text, struct bytes *record)
 	}
 	text->last.start = text->start;
 	text->last.line = text->line;
-	return text->form == TEXT_LINES ? next_line(text, record) : next_value(text, record);
+	return text->form != TEXT_JSON ? next_line(text, record) : next_value(text, record);
 }
 
 uint64_t text_in_line(const struct text_in *text)
@@ -617,7 +469,7 @@ bool text_in_again_with_cr(struct text_in *text)
 	if (text->has_lf || text->is_old_mac)
 		return false;
 	text->is_old_mac = text->is_foreign = true;
-	text_in_again(text, TEXT_LINES);
+	text_in_again(text, text->form);
 	return true;
 }
 
@@ -629,12 +481,14 @@ void text_in_join(struct text_in *text)
 	text->line = text->last.line;
 }
 
-enum text_status text_in_all(struct text_in *text, struct bytes *all)
+enum text_status text_in_peek(struct text_in *text, struct bytes *rest)
 {
+	bool is_cut = left(text) > text->record_max;
+
 	if (text->problem)
 		return TEXT_BAD;
-	if (!text->ended || text->fault || left(text) > text->record_max)
+	if (!is_cut && (!text->ended || text->decoder.problem))
 		return wait_or_end(text);
-	*all = bytes_of(text->data.data + text->start, left(text));
+	*rest = bytes_of(text->data.data + text->start, is_cut ? text->record_max + 1 : left(text));
 	return TEXT_RECORD;
 }

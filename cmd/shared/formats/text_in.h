@@ -1,7 +1,7 @@
 /*
  * text_in.h - text as people bring it: what Windows, spreadsheets and editors make of a file, one record at a time.
  *
- *      a byte-order mark      is dropped; UTF-16 that has one becomes UTF-8
+ *      a byte-order mark      is dropped, and the text becomes UTF-8 (base/encoding.h)
  *      LF, CR LF              end a line; CR alone too, if the whole input has no LF and ends with CR
  *      JSON                   one value a line, values that take several lines, or one array of them
  *
@@ -17,6 +17,8 @@
 
 enum text_form {
 	TEXT_LINES, /* every line is a record, without its end; blank lines too */
+	/* The same, but a line that is too long is returned with record_max + 1 bytes; text_in_again must follow. */
+	TEXT_LINE_STARTS,
 	TEXT_JSON   /* every JSON value is one, unchecked; blank lines are none. In an array, every element is one. */
 };
 
@@ -35,8 +37,7 @@ void text_in_free(struct text_in *text); /* NULL is fine */
 
 /* Copies the input. Called only after TEXT_WAIT, it keeps memory within a few times record_max and what was put. */
 void text_in_put(struct text_in *text, struct bytes input);
-bool text_in_end(struct text_in *text); /* false: the caller should warn with TEXT_MIXED */
-#define TEXT_MIXED "the last line of the UTF-16 text has appended ASCII, which is misread: save the whole file as UTF-8"
+void text_in_end(struct text_in *text);
 
 /* *record: borrowed until the next call of text_in_put or text_in_free. */
 enum text_status text_in_next(struct text_in *text, struct bytes *record);
@@ -68,9 +69,9 @@ bool text_in_again_with_cr(struct text_in *text);
 /* The last line has an open quote: it and the next are read as one record, with what ends the first between them. */
 void text_in_join(struct text_in *text);
 /*
- * Returns in *all everything from the next record on, which is not taken. TEXT_WAIT until the input has ended; TEXT_BAD
- * if it has more than record_max bytes.
+ * Returns the input from the next record on, without taking it: all of it, or record_max + 1 bytes if it has that many.
+ * TEXT_WAIT until one of these is here.
  */
-enum text_status text_in_all(struct text_in *text, struct bytes *all);
+enum text_status text_in_peek(struct text_in *text, struct bytes *rest);
 
 #endif

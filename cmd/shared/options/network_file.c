@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/encoding.h"
 #include "core/base/memory.h"
 #include "core/base/one_line.h"
 #include "core/base/text.h"
@@ -166,15 +167,19 @@ static bool has_host_file(const char *path)
 		(snprintf(name, sizeof name, "%s.host", path) < (int)sizeof name && access(name, F_OK) == 0);
 }
 
-/* Addresses are ASCII, so UTF-16 and UTF-32 add only NUL bytes and a mark. Spreadsheets add quotes. Changes `file`. */
-static struct bytes peers_text(struct buffer *file)
+/* Replaces the content of `file` with its text, without the quotes that spreadsheets add. Returns NULL, or why it is no text. */
+static const char *decode_peers(struct buffer *file)
 {
-	size_t size = 0;
+	struct buffer text = {0};
+	const char *problem;
 
-	for (size_t i = 0; i < file->size; i++)
-		if (file->data[i] != 0 && file->data[i] < 0xFE && file->data[i] != '"')
-			file->data[size++] = file->data[i];
-	return one_line(file->data, size);
+	if (encoding_decode(buffer_bytes(file), &text, &problem) == OK && text_has(buffer_bytes(&text), '\0'))
+		problem = "it contains a NUL byte; save it as UTF-8";
+	buffer_clear(file);
+	for (struct bytes rest = buffer_bytes(&text); rest.size > 0;)
+		buffer_append(file, text_take(&rest, "\""));
+	buffer_fini(&text);
+	return problem;
 }
 
 static bool has_header(const char *name)
@@ -184,8 +189,9 @@ static bool has_header(const char *name)
 	bool has = false;
 
 	if (stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, PEERS_FILE_MAX, &file) == 0)
-		for (struct bytes text = peers_text(&file); text.size > 0 && !has;)
-			has = text_is(text_trim(text_take(&text, "\r\n"), TEXT_SPACE), PEERS_FILE_HEADER);
+		(void)decode_peers(&file);
+	for (struct bytes text = buffer_bytes(&file); text.size > 0 && !has;)
+		has = text_is(text_trim(text_take(&text, "\r\n"), TEXT_SPACE), PEERS_FILE_HEADER);
 	buffer_fini(&file);
 	return has;
 }
@@ -201,7 +207,10 @@ void network_file_peers(const char *path, struct buffer *out)
 		(!has_host_file(path) && !has_header(name)))
 		return;
 	read_peers(name, &text);
-	struct bytes list = peers_text(&text);
+	const char *problem = decode_peers(&text);
+	if (problem)
+		refuse_peers(name, problem);
+	struct bytes list = text_trim(buffer_bytes(&text), TEXT_SPACE);
 	for (size_t i = 0; i < list.size; i++) {
 		is_comment = list.data[i] == '#' || (is_comment && list.data[i] != '\n' && list.data[i] != '\r');
 		if (!is_comment)

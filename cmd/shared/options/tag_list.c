@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/formats/text_in.h"
+#include "core/base/encoding.h"
 #include "core/base/text.h"
 #include "node/node.h"
 
@@ -64,17 +64,17 @@ static const char *add_line(struct bytes line, struct word_list *tags)
 
 bool tag_list_parse(struct bytes text, struct word_list *tags, char problem[TAG_LIST_PROBLEM_SIZE])
 {
-	struct text_in *input = text_in_new(TEXT_LINES, 2 * text.size + 1);
-	const char *reason = NULL;
-	struct bytes rest = {0};
+	struct buffer decoded = {0};
+	const char *reason;
 	unsigned number = 0;
 
-	text_in_put(input, text);
-	if (!text_in_end(input) || text_in_all(input, &rest) == TEXT_BAD) {
-		snprintf(problem, TAG_LIST_PROBLEM_SIZE, "the text is neither UTF-8 nor valid UTF-16; save the file as UTF-8");
-		text_in_free(input);
+	if (encoding_decode(text, &decoded, &reason) != OK) {
+		snprintf(problem, TAG_LIST_PROBLEM_SIZE, "%s", reason);
+		buffer_fini(&decoded);
 		return false;
 	}
+	struct bytes rest = buffer_bytes(&decoded);
+
 	while (rest.size > 0 && !reason) {
 		struct bytes line = text_take(&rest, "\r\n");
 
@@ -85,6 +85,6 @@ bool tag_list_parse(struct bytes text, struct word_list *tags, char problem[TAG_
 	}
 	if (reason)
 		snprintf(problem, TAG_LIST_PROBLEM_SIZE, "line %u: %s", number, reason);
-	text_in_free(input);
+	buffer_fini(&decoded);
 	return !reason;
 }

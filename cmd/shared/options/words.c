@@ -8,7 +8,6 @@
 #include "core/base/memory.h"
 #include "core/base/text.h"
 #include "cmd/shared/formats/text_in.h"
-#include "cmd/shared/options/options.h"
 
 void words_add(struct word_list *words, struct bytes word)
 {
@@ -146,12 +145,11 @@ unsigned words_of_file(struct word_list *words, struct bytes text)
 	unsigned number = 0, first_bad = 0;
 
 	text_in_put(input, text);
-	if (!text_in_end(input))
-		warn(TEXT_MIXED);
+	text_in_end(input);
 	while ((status = text_in_next(input, &line)) == TEXT_RECORD && add_lines(words, line, &number, &first_bad))
 		continue;
 	if (status == TEXT_BAD && first_bad == 0) {
-		words->problem = "the text is neither UTF-8 nor valid UTF-16; save the file as UTF-8";
+		words->problem = text_in_problem(input);
 		first_bad = number + 1;
 	}
 	text_in_free(input);

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/encoding.h"
 #include "core/base/memory.h"
-#include "core/base/one_line.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/host_config.h"
 #include "cmd/shared/options/host_service.h"
@@ -164,13 +164,14 @@ static void read_text(const char *path, bool is_shared, struct buffer *out)
 	if (error != OK)
 		fail(EXIT_CONFIG, "host-file", NULL, "'%s' is not a host file: it is %s", path,
 			error == ERROR_FULL ? "too large" : "not a regular file");
-	if (is_utf16(buffer_bytes(out))) {
-		const struct bytes text = one_line(out->data, out->size);
+	struct buffer file = *out;
+	const char *problem;
 
-		memmove(out->data, text.data, text.size);
-		memory_wipe(out->data + text.size, out->size - text.size);
-		out->size = text.size;
-	}
+	*out = (struct buffer){0};
+	error = encoding_decode(buffer_bytes(&file), out, &problem);
+	buffer_fini_secret(&file);
+	if (error != OK)
+		fail(EXIT_CONFIG, "host-file", NULL, "host file '%s': %s", path, problem);
 }
 
 static void parse_text(const struct common *common, const char *path, struct bytes text, struct host_file *out)

@@ -64,8 +64,8 @@ static enum feed_status next(struct text_feed *feed, text_next *look, struct byt
 			text_in_put(feed->text, chunk);
 		else if (fed != FEED_END)
 			return fed;
-		else if (!text_in_end(feed->text))
-			warn(TEXT_MIXED);
+		else
+			text_in_end(feed->text);
 	}
 }
 
@@ -74,9 +74,9 @@ enum feed_status text_feed_next(struct text_feed *feed, struct bytes *record)
 	return next(feed, text_in_next, record);
 }
 
-enum feed_status text_feed_all(struct text_feed *feed, struct bytes *all)
+enum feed_status text_feed_peek(struct text_feed *feed, struct bytes *rest)
 {
-	return next(feed, text_in_all, all);
+	return next(feed, text_in_peek, rest);
 }
 
 enum feed_status text_feed_discard(struct text_feed *feed)

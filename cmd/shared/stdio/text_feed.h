@@ -14,8 +14,7 @@ void text_feed_close(struct text_feed *feed); /* the loop must run once more; NU
 
 /* As feed_next. FEED_BAD: the user was told what is wrong, and in which line. */
 enum feed_status text_feed_next(struct text_feed *feed, struct bytes *record);
-/* See text_in_all: FEED_RECORD, and all that comes; it is not taken. */
-enum feed_status text_feed_all(struct text_feed *feed, struct bytes *all);
+enum feed_status text_feed_peek(struct text_feed *feed, struct bytes *rest); /* see text_in_peek */
 
 /* After FEED_BAD: reads a piece of the input and drops it, so that its writer does not block. FEED_RECORD: there may be more. */
 enum feed_status text_feed_discard(struct text_feed *feed);

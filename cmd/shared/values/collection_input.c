@@ -1,7 +1,7 @@
 /*
  * collection_input.c - see collection_input.h.
  *
- *      first line -> FORM_COLUMNS, FORM_CSV, FORM_JSON, or FORM_LIST?: whether [... is a list shows only when all of it is there
+ *      first line -> FORM_COLUMNS, FORM_CSV, FORM_JSON, or FORM_LIST?: whether [... is a list shows in the first 8 MiB
  *
  * A blank line is no entry, except where it can be one: an empty value in a vec, and the empty key, which stands first
  * in a list that a store prints. An empty line after others comes from an editor.
@@ -89,7 +89,7 @@ struct collection_input *collection_input_open(const struct collection_input_opt
 	if (options->has_nul)
 		input->feed = feed_open(options->loop, FRAMING_NULL, LINE_MAX_BYTES);
 	else
-		input->text = text_feed_open(options->loop, TEXT_LINES, LINE_MAX_BYTES);
+		input->text = text_feed_open(options->loop, TEXT_LINE_STARTS, LINE_MAX_BYTES);
 	return input;
 }
 
@@ -316,43 +316,57 @@ static void doubt_skipped(struct collection_input *input, struct bytes row)
 
 /* ---- the first line ---- */
 
-/* Returns whether an array could be a list of entries, and nothing else. */
-static bool is_list(const struct collection_input *input, struct bytes array)
+/* Returns whether an element of an array could be an entry of a list. */
+static bool is_listed(const struct collection_input *input, struct bytes element, struct buffer *scratch)
 {
 	enum part first = first_part(input);
 	enum type type = input->shape.type[first];
-	struct bytes rest = array, element, member;
+	struct document_fault fault;
+	struct entry_members members;
 
-	while (document_element(&rest, &element)) {
-		bool is_entry = document_member(element, first == PART_KEY ? "key" : "value", &member) ||
-				document_member(element, first == PART_KEY ? "key_b64" : "value_b64", &member);
+	buffer_clear(scratch);
+	if (!document_read_envelope(element, scratch, &fault))
+		return false;
+	if (type_size(type) > 0 || (type != TYPE_JSON && element.data[0] == '"'))
+		return true;
+	values_members_find(buffer_bytes(scratch), &members);
+	return members.value[MEMBER_PART + first].size > 0 || members.value[MEMBER_PART_B64 + first].size > 0;
+}
 
-		if (!is_entry && (type == TYPE_JSON || (type_size(type) == 0 && element.data[0] != '"')))
-			return false;
-	}
-	return array.size > 2;
+/* Returns whether the input is one array that could be a list of entries, and nothing else. start: see text_in_peek. */
+static bool is_list(const struct collection_input *input, struct bytes start)
+{
+	struct text_in *text = text_in_new(TEXT_JSON, LINE_MAX_BYTES);
+	struct buffer scratch = {0};
+	struct bytes element;
+	enum text_status status;
+	size_t count = 0;
+
+	text_in_put(text, start);
+	if (start.size <= LINE_MAX_BYTES)
+		text_in_end(text);
+	while ((status = text_in_next(text, &element)) == TEXT_RECORD && is_listed(input, element, &scratch))
+		count++;
+	buffer_fini(&scratch);
+	text_in_free(text);
+	return count > 0 && (status == TEXT_END || status == TEXT_WAIT);
 }
 
 /* All of the input is one array, or its lines are keys or values that look like one. */
 static enum feed_status decide_list(struct collection_input *input)
 {
-	struct document_fault fault;
-	struct buffer array = {0};
-	struct bytes all;
-	enum feed_status status = text_feed_all(input->text, &all);
-	bool is_json;
+	struct bytes start;
+	enum feed_status status = text_feed_peek(input->text, &start);
 
 	if (status != FEED_RECORD)
 		return status;
-	is_json = document_read(all, DOCUMENT_AS_GIVEN, &array, &fault) && is_list(input, buffer_bytes(&array));
-	input->form = is_json ? FORM_JSON : FORM_COLUMNS;
+	input->form = is_list(input, start) ? FORM_JSON : FORM_COLUMNS;
 	/* `ls` prints a single text that looks like an array in the same way. */
-	if (is_json && !input->has_keys && is_text(input, first_part(input)) && array.data[1] == '"' &&
-			!memchr(all.data, '\n', all.size - 1))
+	if (input->form == FORM_JSON && !input->has_keys && is_text(input, first_part(input)) && start.size <= LINE_MAX_BYTES &&
+			text_starts_with(text_trim(start, "[" TEXT_SPACE), "\"") && !memchr(start.data, '\n', start.size - 1))
 		tell(input, DOUBT_ARRAY,
 			"is a JSON array: each element is loaded as an entry; --format ls loads it as one entry");
-	text_in_again(text_feed_text(input->text), is_json ? TEXT_JSON : TEXT_LINES);
-	buffer_fini(&array);
+	text_in_again(text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
 	return FEED_RECORD;
 }
 
@@ -362,7 +376,7 @@ static bool begins_json(struct bytes line, bool *is_whole)
 	struct document_fault fault;
 	struct buffer value = {0};
 
-	*is_whole = document_read(line, DOCUMENT_AS_GIVEN, &value, &fault);
+	*is_whole = document_read_envelope(line, &value, &fault);
 	buffer_fini(&value);
 	return *is_whole || fault.at == line.size;
 }
@@ -410,6 +424,29 @@ static enum form choose(struct collection_input *input, struct bytes line, struc
 		return begins && !(is_json && is_whole) ? FORM_LIST : FORM_COLUMNS;
 	return values_read_columns(&input->shape, VALUES_QUOTES_STAY, line, part, problem) == OK ? FORM_COLUMNS
 												 : FORM_JSON;
+}
+
+/* The first line exceeds the limit. Only JSON can have several entries in a line; any other form refuses it. */
+static enum form choose_for_long_line(const struct collection_input *input, struct bytes start)
+{
+	if (input->format.kind != INPUT_DETECT || input->format.has_header)
+		return input->format.kind == INPUT_DUMP ? FORM_JSON : FORM_COLUMNS;
+	if (start.data[0] == '{')
+		return input->has_keys ? FORM_COLUMNS : FORM_JSON;
+	if (start.data[0] != '[' || !is_alone(input))
+		return start.data[0] == '[' ? FORM_JSON : FORM_COLUMNS;
+	if (input->shape.type[first_part(input)] != TYPE_JSON)
+		return FORM_LIST;
+	report("entry", NULL, "line %" PRIu64 " is read as one JSON value; --format dump loads each element of an array", input->line);
+	return FORM_COLUMNS;
+}
+
+/* Sets the form, in which the line is then read again. */
+static void begin_entries(struct collection_input *input, struct bytes line, struct buffer part[PARTS])
+{
+	input->form = line.size > LINE_MAX_BYTES ? choose_for_long_line(input, line) : choose(input, line, part);
+	input->comment = text_starts_with(line, "#") || text_starts_with(line, "//") ? input->line : 0;
+	text_in_again(text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
 }
 
 /* ---- entries ---- */
@@ -745,6 +782,10 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		if (status != FEED_RECORD)
 			return status;
 		input->line = text_in_line(text_feed_text(input->text));
+		if (record.size > LINE_MAX_BYTES) {
+			begin_entries(input, record, part);
+			continue;
+		}
 		bool is_declared = input->format.has_header || input->format.kind == INPUT_CSV ||
 			text_feed_is_table(input->text);
 
@@ -764,13 +805,8 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 			continue;
 		}
 		if (input->form == FORM_OPEN) {
-			input->form = choose(input, record, part);
-			input->comment = text_starts_with(record, "#") || text_starts_with(record, "//") ? input->line : 0;
-			if (input->form == FORM_JSON || input->form == FORM_LIST) {
-				text_in_again(
-					text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
-				continue;
-			}
+			begin_entries(input, record, part);
+			continue;
 		}
 		step = input->form == FORM_JSON ? ROW_TAKE : prepare_row(input, record);
 		if (step == ROW_BAD)

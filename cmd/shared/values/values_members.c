@@ -59,7 +59,7 @@ static bool is_count(struct bytes json)
 	return text_number(text_trim(json, "\""), UINT64_MAX, &number);
 }
 
-/* Names such as "version" and "status" are common in users' data, so they count only beside the member that is printed with them. */
+/* Names such as "version" and "status" are common in users' data, so they count only beside "op" or "try". */
 static bool is_printed(enum collection_kind kind, const struct entry_members *members, size_t member)
 {
 	if (member < MEMBER_STATE)

@@ -128,7 +128,7 @@ enum error values_read_object(const struct collection_shape *shape, struct bytes
 	buffer_clear(&object->text);
 	if (values_line_read(shape, line, part))
 		return OK;
-	if (!document_read(line, DOCUMENT_AS_GIVEN, &object->text, &fault) || object->text.data[0] != '{') {
+	if (!document_read_envelope(line, &object->text, &fault) || object->text.data[0] != '{') {
 		snprintf(problem, VALUES_PROBLEM_SIZE, "it is not a JSON object%s%s", fault.what ? ": " : "",
 			fault.what ? fault.what : "");
 		return ERROR_MALFORMED;

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "core/base/encoding.h"
 #include "core/base/text.h"
 
 bool is_utf16(struct bytes text)
@@ -13,29 +14,28 @@ bool is_utf16(struct bytes text)
 	return text.size >= 2 && (memcmp(text.data, "\xFF\xFE", 2) == 0 || memcmp(text.data, "\xFE\xFF", 2) == 0);
 }
 
-/* Writes the ASCII behind the mark to the front. Returns its size; 0: it is not ASCII in UTF-16. */
-static size_t narrow(uint8_t *text, size_t size)
+static bool is_ascii(struct bytes text)
 {
-	size_t high, low;
-
-	if (!is_utf16(bytes_of(text, size)) || size % 2 != 0)
-		return 0;
-	high = text[0] == 0xFF;   /* little endian: in the second byte */
-	low = 1 - high;
-	for (size_t i = 2; i < size; i += 2)
-		if (text[i + high] != 0 || text[i + low] == 0 || text[i + low] > 0x7F)
-			return 0;
-	for (size_t i = 2; i < size; i += 2)
-		text[i / 2 - 1] = text[i + low];
-	return size / 2 - 1;
+	for (size_t i = 0; i < text.size; i++)
+		if (text.data[i] > 0x7F)
+			return false;
+	return true;
 }
 
 struct bytes one_line(uint8_t *text, size_t size)
 {
-	size_t narrowed = narrow(text, size);
-	struct bytes line = bytes_of(text, narrowed > 0 ? narrowed : size);
+	struct bytes line = bytes_of(text, size);
+	struct buffer decoded = {0};
+	enum error error = is_utf16(line) ? encoding_decode(line, &decoded, NULL) : ERROR_BAD_TEXT;
 
-	if (narrowed == 0)
-		text_skip(&line, TEXT_BOM);
+	/* A binary secret may begin like a mark, so only UTF-16 with one ASCII character in each unit counts as text. */
+	if (error == OK && decoded.size > 0 && 2 * decoded.size + 2 == size && is_ascii(buffer_bytes(&decoded))) {
+		memcpy(text, decoded.data, decoded.size);
+		line.size = decoded.size;
+	}
+	buffer_fini_secret(&decoded);
+	if (error == ERROR_SYSTEM)
+		return bytes_of(NULL, 0);
+	text_skip(&line, TEXT_BOM);
 	return text_trim(line, TEXT_SPACE);
 }

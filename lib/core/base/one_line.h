@@ -9,7 +9,7 @@
 /*
  * Returns the part of `text` between a byte-order mark and the white space and blank lines around what it says; if there
  * are several lines, they all count. UTF-16 with its mark becomes ASCII, in place; with anything else in it, it is
- * returned as it is.
+ * returned as it is. The result is empty, with NULL for its data, if libc cannot load the converter.
  */
 struct bytes one_line(uint8_t *text, size_t size);
 

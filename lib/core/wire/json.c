@@ -68,6 +68,7 @@ static bool skip_scalar(struct json_scan *scan)
 	return scan->at < scan->end && (json_word(scan) || json_number(scan) == NULL);
 }
 
+/* Skips a value, and checks its grammar. */
 static bool skip_value(struct json_scan *scan)
 {
 	uint8_t closing[JSON_DEPTH_MAX]; /* for each open bracket */
@@ -200,7 +201,7 @@ bool json_array_has(const struct json_value *value, struct bytes text)
 {
 	if (value == NULL || value->kind != JSON_ARRAY)
 		return false;
-	for (struct bytes rest = value->text, item; json_array_next(&rest, &item);) {
+	for (struct bytes rest = value->text, item; json_next_element(&rest, &item);) {
 		struct json_scan scan = {item.data, item.data + item.size};
 		struct json_reading reading = {.wanted = text, .same = true};
 
@@ -208,20 +209,4 @@ bool json_array_has(const struct json_value *value, struct bytes text)
 			return true;
 	}
 	return false;
-}
-
-bool json_array_next(struct bytes *rest, struct bytes *item)
-{
-	struct json_scan scan = {rest->data, rest->data + rest->size};
-	const uint8_t *from;
-
-	if (!json_take(&scan, '[') && !json_take(&scan, ','))
-		return false;
-	json_skip_space(&scan);
-	from = scan.at;
-	if (!skip_value(&scan))
-		return false;
-	*item = bytes_of(from, (size_t)(scan.at - from));
-	*rest = bytes_of(scan.at, (size_t)(scan.end - scan.at));
-	return true;
 }

@@ -38,7 +38,5 @@ const struct json_value *json_find(const struct json_object *object, const char 
 bool json_is_text(const struct json_value *value, struct bytes text);                     /* it is exactly this string */
 /* True if the value is an array that contains the string `text`; other items do not matter. */
 bool json_array_has(const struct json_value *value, struct bytes text);
-/* Takes the next item, as written, off *rest, which starts as the text of an array from json_read. Returns false at the end. */
-bool json_array_next(struct bytes *rest, struct bytes *item);
 
 #endif

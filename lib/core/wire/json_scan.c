@@ -3,7 +3,23 @@
  */
 #include "core/wire/json_scan.h"
 
-#include "core/base/bytes.h"
+#include "core/base/check.h"
+
+enum { ENDS_WORD = 1, ENDS_RUN_IN_STRING = 2, ENDS_RUN_IN_BRACKETS = 4 };
+
+static const uint8_t byte_roles[256] = {
+	[' '] = ENDS_WORD,
+	['\t'] = ENDS_WORD,
+	['\r'] = ENDS_WORD,
+	[','] = ENDS_WORD,
+	['\n'] = ENDS_WORD | ENDS_RUN_IN_STRING,
+	['\\'] = ENDS_RUN_IN_STRING,
+	['"'] = ENDS_RUN_IN_STRING | ENDS_RUN_IN_BRACKETS,
+	['['] = ENDS_RUN_IN_BRACKETS,
+	['{'] = ENDS_RUN_IN_BRACKETS,
+	[']'] = ENDS_RUN_IN_BRACKETS | ENDS_WORD,
+	['}'] = ENDS_RUN_IN_BRACKETS | ENDS_WORD,
+};
 
 static bool read_hex4(struct json_scan *scan, uint32_t *out)
 {
@@ -88,4 +104,138 @@ bool json_word(struct json_scan *scan)
 		}
 	}
 	return false;
+}
+
+/* ---- the end of a value ---- */
+
+/* Moves to the next byte with this role. Returns false if there is none. */
+static bool find_role(struct json_scan *scan, uint8_t role)
+{
+	const uint8_t *at = scan->at, *end = scan->end;
+
+	while (at < end && !(byte_roles[*at] & role))
+		at++;
+	scan->at = at;
+	return at < end;
+}
+
+/* Begins at the backslash. Loggers write half of a surrogate pair where they cut a text, and it must not hide what follows. */
+static enum json_stop skip_escape(struct json_scan *scan)
+{
+	const uint8_t *escape = scan->at;
+	size_t left = (size_t)(scan->end - escape), size = left > 1 && escape[1] == 'u' ? strlen("\\u0000") : 2;
+
+	for (size_t i = 1; i < size; i++) {
+		if (i == left)
+			return JSON_STOP_MORE;
+		if (escape[i] == '\0' || !strchr(i == 1 ? "\"\\/bfnrtu" : "0123456789abcdefABCDEF", escape[i])) {
+			scan->at++;
+			return JSON_STOP_BAD_ESCAPE;
+		}
+	}
+	scan->at += size;
+	return JSON_STOP_END;
+}
+
+static enum json_stop skip_rest_of_string(struct json_scan *scan)
+{
+	enum json_stop stop = JSON_STOP_END;
+
+	while (stop == JSON_STOP_END) {
+		if (!find_role(scan, ENDS_RUN_IN_STRING))
+			return JSON_STOP_MORE;
+		if (*scan->at != '\\')
+			return *scan->at++ == '"' ? JSON_STOP_END : JSON_STOP_LINE_FEED;
+		stop = skip_escape(scan);
+	}
+	return stop;
+}
+
+enum json_stop json_skip(struct json_scan *scan, struct json_skip *skip)
+{
+	if (skip->place == JSON_BEFORE_VALUE) {
+		if (scan->at == scan->end)
+			return JSON_STOP_MORE;
+		skip->place = *scan->at == '"' || *scan->at == '[' || *scan->at == '{' ? JSON_IN_BRACKETS : JSON_IN_WORD;
+	}
+	if (skip->place == JSON_IN_WORD)
+		return find_role(scan, ENDS_WORD) ? JSON_STOP_END : JSON_STOP_MORE;
+	do {
+		if (skip->place == JSON_IN_STRING) {
+			enum json_stop stop = skip_rest_of_string(scan);
+
+			if (stop != JSON_STOP_END)
+				return stop;
+			skip->place = JSON_IN_BRACKETS;
+			continue;
+		}
+		if (!find_role(scan, ENDS_RUN_IN_BRACKETS))
+			return JSON_STOP_MORE;
+		uint8_t byte = *scan->at++;
+
+		if (byte == '"') {
+			skip->place = JSON_IN_STRING;
+		} else if (byte == '[' || byte == '{') {
+			skip->depth++;
+		} else {
+			ASSERT(skip->depth > 0);
+			skip->depth--;
+		}
+	} while (skip->depth > 0 || skip->place == JSON_IN_STRING);
+	return JSON_STOP_END;
+}
+
+struct bytes json_take_value(struct json_scan *scan)
+{
+	const uint8_t *start = scan->at;
+	struct json_skip skip = {0};
+	enum json_stop stop;
+
+	do
+		stop = json_skip(scan, &skip);
+	while (stop != JSON_STOP_END && stop != JSON_STOP_MORE);
+	if (stop == JSON_STOP_MORE)
+		scan->at = scan->end;
+	return bytes_of(start, (size_t)(scan->at - start));
+}
+
+/* Moves to the next item of an array or object, which begins with `bracket`. */
+static bool begin_item(struct bytes rest, uint8_t bracket, struct json_scan *scan)
+{
+	if (rest.size == 0)
+		return false;
+	*scan = (struct json_scan){rest.data, rest.data + rest.size};
+	if (!json_take(scan, ',') && !json_take_here(scan, bracket))
+		return false;
+	json_skip_space(scan);
+	return true;
+}
+
+static bool end_item(struct json_scan *scan, struct bytes *rest, struct bytes *value)
+{
+	*value = json_take_value(scan);
+	*rest = bytes_of(scan->at, (size_t)(scan->end - scan->at));
+	return value->size > 0;
+}
+
+bool json_next_element(struct bytes *rest, struct bytes *element)
+{
+	struct json_scan scan;
+
+	return begin_item(*rest, '[', &scan) && end_item(&scan, rest, element);
+}
+
+bool json_next_member(struct bytes *rest, struct bytes *name, struct bytes *value)
+{
+	struct json_scan scan;
+
+	if (!begin_item(*rest, '{', &scan))
+		return false;
+	struct bytes quoted = json_take_value(&scan);
+
+	if (quoted.size < 2 || quoted.data[0] != '"' || !json_take(&scan, ':'))
+		return false;
+	*name = bytes_of(quoted.data + 1, quoted.size - 2);
+	json_skip_space(&scan);
+	return end_item(&scan, rest, value);
 }

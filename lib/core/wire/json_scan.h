@@ -1,6 +1,6 @@
 /*
- * json_scan.h - scanning a JSON text forward, once (RFC 8259). Shared by the strict reader of small objects (json.h),
- * the quick search for one field (records/json_field.h) and the values of collections (values/document.h).
+ * json_scan.h - scans a JSON text forward, once (RFC 8259). Every reader of JSON uses it to find the end of a value. Those that
+ * also check the grammar are json.h, for tickets and keys, and values/document.h, for the values of collections.
  */
 #ifndef WIRE_JSON_SCAN_H
 #define WIRE_JSON_SCAN_H
@@ -10,6 +10,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "core/base/bytes.h"
+
 struct json_scan {             /* borrowed: the bytes still to read */
 	const uint8_t *at;
 	const uint8_t *end;
@@ -17,7 +19,8 @@ struct json_scan {             /* borrowed: the bytes still to read */
 
 static inline void json_skip_space(struct json_scan *scan)
 {
-	while (scan->at < scan->end && memchr(" \t\r\n", *scan->at, 4) != NULL)
+	while (scan->at < scan->end && *scan->at <= ' ' &&
+		(*scan->at == ' ' || *scan->at == '\t' || *scan->at == '\r' || *scan->at == '\n'))
 		scan->at++;
 }
 
@@ -44,5 +47,29 @@ bool json_word(struct json_scan *scan);
 
 /* Reads what follows a backslash. Writes the character to `out` as UTF-8 and returns its size, 0 if it is no valid escape. */
 size_t json_escape(struct json_scan *scan, uint8_t out[4]);
+
+/* ---- the end of a value: these count brackets outside strings, at any depth, and do not check the grammar ---- */
+
+/* Zero-initialised for each value. */
+struct json_skip {
+	enum { JSON_BEFORE_VALUE, JSON_IN_WORD, JSON_IN_STRING, JSON_IN_BRACKETS } place;
+	size_t depth;
+};
+
+enum json_stop {
+	JSON_STOP_END,             /* the scan is behind the value; it has not moved if a delimiter stands in its place */
+	JSON_STOP_MORE,            /* the text has ended, or the scan is at an incomplete escape */
+	JSON_STOP_LINE_FEED,       /* the scan is behind one, in a string */
+	JSON_STOP_BAD_ESCAPE       /* the scan is behind its backslash. Half of a surrogate pair is not bad here */
+};
+
+/* Skips the value at whose first byte the scan begins. After any stop but the end, another call continues. */
+enum json_stop json_skip(struct json_scan *scan, struct json_skip *skip);
+/* Skips and returns a value, or the rest of the text if the value has no end. Empty: there is none. */
+struct bytes json_take_value(struct json_scan *scan);
+
+/* These take the next item off *rest, which is a whole array or object at first. They return false after the last, or if it is none. */
+bool json_next_element(struct bytes *rest, struct bytes *element);
+bool json_next_member(struct bytes *rest, struct bytes *name, struct bytes *value);   /* *name: with escapes, without quotes */
 
 #endif

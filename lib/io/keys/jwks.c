@@ -8,6 +8,7 @@
 #include "core/base/base64.h"
 #include "core/base/memory.h"
 #include "core/wire/json.h"
+#include "core/wire/json_scan.h"
 
 #define DIGITS_MAX 4096 /* of a number in base64url */
 
@@ -106,7 +107,7 @@ static enum error read_set(uint8_t *text, size_t size, struct key_list *out, siz
 
 	if (!keys || keys->kind != JSON_ARRAY)
 		return ERROR_BAD_TEXT;
-	for (struct bytes rest = keys->text, item; json_array_next(&rest, &item);) {
+	for (struct bytes rest = keys->text, item; json_next_element(&rest, &item);) {
 		struct public_key key = {0};
 
 		*offset = (size_t)(item.data - text);

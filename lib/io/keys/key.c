@@ -123,16 +123,18 @@ enum error key_load_public(const char *path, struct public_key *out)
 	return error == ERROR_FULL ? ERROR_BAD_TEXT : error;
 }
 
-/* Turns ASCII in UTF-16, as PowerShell and Notepad write it, into what it says. Returns whether it was that. */
-static bool narrow(struct buffer *secret)
+/* Turns ASCII in UTF-16, as PowerShell and Notepad write it, into what it says. */
+static enum error narrow(struct buffer *secret)
 {
-	struct bytes line = is_utf16(buffer_bytes(secret)) ? one_line(secret->data, secret->size) : (struct bytes){NULL, 0};
+	struct bytes line = one_line(secret->data, secret->size);
 
-	if (line.size == 0 || line.data[0] > 0x7F)
-		return false;
-	buffer_drop_front(secret, (size_t)(line.data - secret->data));
-	secret->size = line.size;
-	return true;
+	if (!line.data)
+		return ERROR_SYSTEM;
+	if (line.size > 0 && line.data[0] <= 0x7F) {
+		buffer_drop_front(secret, (size_t)(line.data - secret->data));
+		secret->size = line.size;
+	}
+	return OK;
 }
 
 /* Drops what people do not see of a line of text: its end, blank lines behind it, a byte-order mark. Other data stays as it is. */
@@ -154,7 +156,9 @@ enum error key_load_secret(const char *path, size_t most, struct buffer *out)
 {
 	enum error error = key_read_file(path, true, most, out);
 
-	if (error == OK && !narrow(out))
+	if (error == OK && is_utf16(buffer_bytes(out)))
+		return narrow(out);
+	if (error == OK)
 		drop_unseen(out);
 	return error;
 }

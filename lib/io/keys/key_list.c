@@ -4,29 +4,13 @@
 #include "io/keys/key_list.h"
 
 #include "core/base/crypto.h"
+#include "core/base/encoding.h"
 #include "core/base/text.h"
 #include "io/keys/jwks.h"
 
 #include <string.h>
 
 #define DIGITS (ID_TEXT_SIZE - 1)
-
-/* Only comments may have other characters than ASCII, so UTF-16 needs no full conversion. */
-static void decode(struct bytes text, struct buffer *out)
-{
-	size_t low = text_starts_with(text, "\xfe\xff");
-
-	if (!low && !text_starts_with(text, "\xff\xfe")) {
-		text_skip(&text, TEXT_BOM);
-		buffer_append(out, text);
-		return;
-	}
-	for (size_t i = 2; i + 1 < text.size; i += 2) {
-		uint8_t byte = text.data[i + 1 - low] == 0 ? text.data[i + low] : '?';
-
-		buffer_append(out, bytes_of(&byte, 1));
-	}
-}
 
 /* Takes the first line off *rest, and returns it without its comment and outer blanks. */
 static struct bytes next_line(struct bytes *rest)
@@ -106,7 +90,10 @@ enum error key_list_parse(struct bytes text, struct key_list *out, size_t *line)
 	enum error error;
 
 	*line = 0;
-	decode(text, &plain);
+	if (encoding_decode(text, &plain, NULL) != OK) {
+		buffer_fini(&plain);
+		return ERROR_BAD_TEXT;
+	}
 	for (size_t i = 0; i + 1 < plain.size; i++) /* a CR alone also ends a line, or a comment would swallow the next key */
 		if (plain.data[i] == '\r' && plain.data[i + 1] != '\n')
 			plain.data[i] = '\n';

@@ -8,8 +8,6 @@
 #include "core/base/bytes.h"
 
 struct bytes tdx_json_member(struct bytes object, const char *name);
-/* Takes the next item from *array, which then holds the remaining items. */
-bool tdx_json_next(struct bytes *array, struct bytes *item);
 
 struct bytes tdx_json_text(struct bytes object, const char *name); /* without the quotes; escapes are not decoded */
 bool tdx_json_number(struct bytes object, const char *name, uint32_t *out); /* a whole number of up to 9 digits */

@@ -8,8 +8,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "core/base/encoding.h"
 #include "core/base/memory.h"
-#include "core/base/one_line.h"
+#include "core/base/text.h"
 #include "io/tdx/tdx_tcb.h"
 
 #define DAY INT64_C(86400)
@@ -198,8 +199,7 @@ bool tdx_policy_parse(struct bytes file, struct tdx_policy *out, struct tdx_poli
 {
 	struct policy_reader reader = {.policy = out, .problem = problem};
 	struct buffer copy = {0};
-	struct bytes text;
-	bool is_valid = true;
+	bool is_valid;
 	char *rest;
 
 	*out = (struct tdx_policy){.lifetime = DAY, .statuses = 1u << TDX_UP_TO_DATE};
@@ -207,20 +207,14 @@ bool tdx_policy_parse(struct bytes file, struct tdx_policy *out, struct tdx_poli
 	out->allowed_attributes = out->required_attributes | BIT(ATTRIBUTE_LASS) | BIT(ATTRIBUTE_PKS) |
 		BIT(ATTRIBUTE_KEY_LOCKER);
 	*problem = (struct tdx_policy_problem){0};
-	buffer_append(&copy, file);
-	*buffer_extend(&copy, 1) = '\0';
-	text = one_line(copy.data, file.size);
-	rest = (char *)copy.data + (text.data - copy.data);
-	rest[text.size] = '\0';
-	if (strlen(rest) != text.size) {
+	is_valid = encoding_decode(file, &copy, NULL) == OK && !text_has(buffer_bytes(&copy), '\0');
+	if (!is_valid)
 		(void)snprintf(problem->text, sizeof problem->text, "the file is not UTF-8 text");
-		is_valid = false;
-	}
+	*buffer_extend(&copy, 1) = '\0';
+	rest = (char *)copy.data;
 	for (char *cr = strchr(rest, '\r'); cr; cr = strchr(cr + 1, '\r'))
 		if (cr[1] != '\n')
 			*cr = '\n';
-	for (const uint8_t *skipped = copy.data; skipped < text.data; skipped++)
-		problem->line += *skipped == '\n';
 	while (is_valid && rest) {
 		problem->line++;
 		is_valid = read_line(&reader, strsep(&rest, "\n"));

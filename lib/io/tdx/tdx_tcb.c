@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "core/wire/json_scan.h"
 #include "io/tdx/tdx_json.h"
 
 #define QE_ATTRIBUTES_SIZE 16
@@ -88,7 +89,7 @@ static enum tdx_fault rate_svn(struct bytes identity, uint32_t svn, unsigned *st
 	struct bytes levels = tdx_json_member(identity, "tcbLevels"), level;
 	uint32_t needed;
 
-	while (tdx_json_next(&levels, &level) && tdx_json_number(tdx_json_member(level, "tcb"), "isvsvn", &needed))
+	while (json_next_element(&levels, &level) && tdx_json_number(tdx_json_member(level, "tcb"), "isvsvn", &needed))
 		if (svn >= needed)
 			return add_status(level, statuses);
 	return TDX_NO_TCB_LEVEL;
@@ -102,12 +103,12 @@ static bool compare_svns(struct bytes components, const uint8_t svn[TDX_SVN_COUN
 	for (size_t i = 0; i < TDX_SVN_COUNT; i++) {
 		uint32_t needed;
 
-		if (!tdx_json_next(&components, &component) || !tdx_json_number(component, "svn", &needed))
+		if (!json_next_element(&components, &component) || !tdx_json_number(component, "svn", &needed))
 			return false;
 		if (i >= first && svn[i] < needed)
 			*is_reached = false;
 	}
-	return !tdx_json_next(&components, &component);
+	return !json_next_element(&components, &component);
 }
 
 static bool is_module(struct bytes identity, const struct tdx_quote *quote)
@@ -126,7 +127,7 @@ static enum tdx_fault rate_module(struct bytes tcb_info, const struct tdx_quote 
 	if (svn[1] == 0)
 		return is_module(tdx_json_member(tcb_info, "tdxModule"), quote) ? TDX_OK : TDX_FOREIGN_MODULE;
 	(void)snprintf(id, sizeof id, "TDX_%02X", svn[1]);
-	while (tdx_json_next(&identities, &identity))
+	while (json_next_element(&identities, &identity))
 		if (bytes_equal(tdx_json_text(identity, "id"), bytes_of_text(id)) && is_module(identity, quote))
 			return rate_svn(identity, svn[0], statuses);
 	return TDX_FOREIGN_MODULE;
@@ -138,7 +139,7 @@ enum tdx_fault tdx_tcb_rate_platform(struct bytes tcb_info, const struct tdx_quo
 	struct bytes levels = tdx_json_member(tcb_info, "tcbLevels"), level;
 	const uint8_t *svn = quote->body + TDX_BODY_SVNS;
 
-	while (tdx_json_next(&levels, &level)) {
+	while (json_next_element(&levels, &level)) {
 		struct bytes tcb = tdx_json_member(level, "tcb");
 		bool is_reached = true;
 		uint32_t pce_svn;

@@ -5,7 +5,9 @@
 
 #include "core/base/base64.h"
 #include "core/base/check.h"
+#include "core/base/encoding.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "core/wire/cbor.h"
 
 #define CHECKSUM_SIZE 5
@@ -85,16 +87,17 @@ static const char *parse_word(struct bytes word, struct invitation *out)
 
 const char *invitation_parse(struct bytes text, struct invitation *out)
 {
-	uint8_t *word = memory_new(text.size + 1);
+	struct buffer word = {0};
+	const char *problem;
 	size_t size = 0;
 
-	/* The rest of an invitation is ASCII, so dropping these bytes also reads UTF-16, as PowerShell writes it. */
-	for (size_t i = 0; i < text.size; i++)
-		if (text.data[i] != '\0' && !strchr(" \t\r\n\xEF\xBB\xBF\xFE\xFF", text.data[i]))
-			word[size++] = text.data[i];
-	const char *problem = parse_word(bytes_of(word, size), out);
-	memory_wipe(word, size);
-	memory_free(word);
+	if (encoding_decode(text, &word, &problem) == OK) {
+		for (size_t i = 0; i < word.size; i++)
+			if (!memchr(TEXT_SPACE, word.data[i], strlen(TEXT_SPACE)))
+				word.data[size++] = word.data[i];
+		problem = parse_word(bytes_of(word.data, size), out);
+	}
+	buffer_fini_secret(&word);
 	return problem;
 }
 

@@ -19,6 +19,7 @@
 #define DIGITS_MIN 15 /* of a number as people write it */
 #define DIGITS_MAX 17 /* tell every number from every other */
 #define NUMBER_SIZE 40u
+#define ENVELOPE_DEPTH 3 /* as in {"steps":[{"value":...}]} */
 
 struct document_member {
 	size_t name_at;    /* in `names` */
@@ -34,7 +35,7 @@ struct reader {
 	struct buffer names;
 	struct document_member *member;
 	size_t members, members_room;
-	unsigned depth;
+	unsigned depth_left;
 	struct document_fault *fault;
 };
 
@@ -309,7 +310,7 @@ static bool read_word(struct reader *reader)
 	return true;
 }
 
-/* The recursion ends at DOCUMENT_DEPTH_MAX. */
+/* The recursion ends with depth_left. */
 static bool read_value(struct reader *reader)
 {
 	bool is_fine;
@@ -324,20 +325,22 @@ static bool read_value(struct reader *reader)
 	}
 	if (reader->scan.at == reader->scan.end || (*reader->scan.at != '{' && *reader->scan.at != '['))
 		return read_word(reader);
-	if (reader->depth == DOCUMENT_DEPTH_MAX)
+	if (reader->depth_left == 0)
 		return fail(reader, "arrays and objects are nested more than 2048 deep");
-	reader->depth++;
+	reader->depth_left--;
 	is_fine = *reader->scan.at++ == '{' ? read_object(reader) : read_array(reader);
-	reader->depth--;
+	reader->depth_left++;
 	return is_fine;
 }
 
-bool document_read(struct bytes text, enum document_numbers numbers, struct buffer *out, struct document_fault *fault)
+static bool read_text(struct bytes text, enum document_numbers numbers, unsigned depth_max, struct buffer *out,
+	struct document_fault *fault)
 {
 	struct reader reader = {.scan = {text.data, text.data + text.size},
 		.text = text.data,
 		.numbers = numbers,
 		.out = out,
+		.depth_left = depth_max,
 		.fault = fault};
 	size_t before = out->size;
 	bool is_fine;
@@ -356,6 +359,16 @@ bool document_read(struct bytes text, enum document_numbers numbers, struct buff
 	buffer_fini(&reader.names);
 	memory_free(reader.member);
 	return is_fine;
+}
+
+bool document_read(struct bytes text, enum document_numbers numbers, struct buffer *out, struct document_fault *fault)
+{
+	return read_text(text, numbers, DOCUMENT_DEPTH_MAX, out, fault);
+}
+
+bool document_read_envelope(struct bytes text, struct buffer *out, struct document_fault *fault)
+{
+	return read_text(text, DOCUMENT_AS_GIVEN, DOCUMENT_DEPTH_MAX + ENVELOPE_DEPTH, out, fault);
 }
 
 /* ---- stored forms ---- */
@@ -398,28 +411,7 @@ bool document_same(struct bytes a, struct bytes b)
 /* Returns the size of the string at the front, quotes included. */
 static size_t string_size(struct bytes text)
 {
-	size_t size = 1;
-
-	while (size < text.size && text.data[size] != '"')
-		size += text.data[size] == '\\' ? 2 : 1;
-	return size < text.size ? size + 1 : text.size;
-}
-
-/* Returns the size of the value at the front. */
-static size_t value_size(struct bytes text)
-{
-	size_t depth = 0, at = 0;
-
-	while (at < text.size) {
-		uint8_t byte = text.data[at];
-
-		if (depth == 0 && at > 0 && (byte == ',' || byte == '}' || byte == ']'))
-			break;
-		at += byte == '"' ? string_size(bytes_of(text.data + at, text.size - at)) : 1;
-		depth += byte == '{' || byte == '[';
-		depth -= depth > 0 && (byte == '}' || byte == ']');
-	}
-	return at;
+	return json_take_value(&(struct json_scan){text.data, text.data + text.size}).size;
 }
 
 /* Appends the digits of a number without its exponent, and without leading or trailing zeros. */
@@ -488,25 +480,14 @@ void document_print(struct bytes stored, struct buffer *out)
 
 bool document_next_member(struct bytes *rest, struct bytes *name, struct bytes *value)
 {
-	size_t quoted, at;
-
-	if (rest->size < 2 || (rest->data[0] != '{' && rest->data[0] != ',') || rest->data[1] != '"')
-		return false;
-	quoted = string_size(bytes_of(rest->data + 1, rest->size - 1));
-	at = quoted + 2;
-	if (quoted < 2 || at > rest->size)
-		return false;
-	*name = bytes_of(rest->data + 2, quoted - 2);
-	*value = bytes_of(rest->data + at, value_size(bytes_of(rest->data + at, rest->size - at)));
-	*rest = bytes_of(value->data + value->size, rest->size - at - value->size);
-	return true;
+	return json_next_member(rest, name, value);
 }
 
 bool document_member(struct bytes object, const char *name, struct bytes *value)
 {
 	struct bytes wanted = bytes_of_text(name), found, content;
 
-	while (document_next_member(&object, &found, &content)) {
+	while (json_next_member(&object, &found, &content)) {
 		if (bytes_equal(found, wanted)) {
 			*value = content;
 			return true;
@@ -517,17 +498,7 @@ bool document_member(struct bytes object, const char *name, struct bytes *value)
 
 bool document_element(struct bytes *rest, struct bytes *element)
 {
-	struct bytes left = *rest;
-	size_t size;
-
-	if (left.size < 3 ||
-		(left.data[0] != '[' && left.data[0] != ',')) /* the shortest array with an element is [1] */
-		return false;
-	left = bytes_of(left.data + 1, left.size - 1);
-	size = value_size(left);
-	*element = bytes_of(left.data, size);
-	*rest = bytes_of(left.data + size, left.size - size);
-	return true;
+	return json_next_element(rest, element);
 }
 
 bool document_text(struct bytes string, struct buffer *out)

@@ -30,6 +30,11 @@ struct document_fault {
 
 /* Appends the stored form of a text. Returns false if it is no JSON value, or more than one; *out is then unchanged. */
 bool document_read(struct bytes text, enum document_numbers numbers, struct buffer *out, struct document_fault *fault);
+/*
+ * The same with DOCUMENT_AS_GIVEN, for a text that carries values, such as a line of `dump` or a request. It may be nested more
+ * deeply, so that it can hold any value that a store accepts.
+ */
+bool document_read_envelope(struct bytes text, struct buffer *out, struct document_fault *fault);
 
 /* ---- these take stored forms ---- */
 

@@ -42,74 +42,17 @@ static enum string_result compare_string(struct json_scan *scan, struct bytes wa
 	return STRING_BAD;
 }
 
-/*
- * Skips a string, from behind its opening quote. Half of a surrogate pair is fine here: loggers write it where they cut a
- * text, and it must not hide the members behind it.
- */
-static bool skip_string(struct json_scan *scan)
-{
-	while (scan->at < scan->end) {
-		uint8_t byte = *scan->at++, digits = 0;
-
-		if (byte == '"')
-			return true;
-		if (byte != '\\')
-			continue;
-		if (scan->at == scan->end || *scan->at == '\0' || !strchr("\"\\/bfnrtu", *scan->at))
-			return false;
-		if (*scan->at++ == 'u')
-			digits = 4;
-		for (; digits > 0; digits--)
-			if (scan->at == scan->end || !memchr("0123456789abcdefABCDEF", *scan->at++, 22))
-				return false;
-	}
-	return false;
-}
-
-static bool ends_literal(uint8_t byte)
-{
-	return memchr(" \t\r\n,]}", byte, 7) != NULL;
-}
-
-static struct bytes take_literal(struct json_scan *scan)
-{
-	const uint8_t *from = scan->at;
-
-	while (scan->at < scan->end && !ends_literal(*scan->at))
-		scan->at++;
-	return bytes_of(from, (size_t)(scan->at - from));
-}
-
-/* Skips one value of any kind; scan is at its first byte. */
+/* Skips one value of any kind; scan is at its first byte. Returns false if there is none, or it has no end or a bad escape. */
 static bool skip_value(struct json_scan *scan)
 {
-	size_t depth = 0;
+	const uint8_t *start = scan->at;
+	struct json_skip skip = {0};
+	enum json_stop stop;
 
-	while (scan->at < scan->end) {
-		uint8_t byte = *scan->at;
-
-		if (byte == '"') {
-			scan->at++;
-			if (!skip_string(scan))
-				return false;
-		} else if (byte == '{' || byte == '[') {
-			depth++;
-			scan->at++;
-		} else if (byte == '}' || byte == ']') {
-			if (depth == 0)
-				return false;
-			depth--;
-			scan->at++;
-		} else if (depth > 0 && memchr(" \t\r\n,:", byte, 6) != NULL) {
-			scan->at++;
-			continue;
-		} else if (take_literal(scan).size == 0) {
-			return false;
-		}
-		if (depth == 0)
-			return true;
-	}
-	return false;
+	do
+		stop = json_skip(scan, &skip);
+	while (stop == JSON_STOP_LINE_FEED);
+	return scan->at > start && (stop == JSON_STOP_END || skip.place == JSON_IN_WORD);
 }
 
 /* Inside an object: moves to the value of the member `name`. */
@@ -219,7 +162,7 @@ static uint64_t hash_value(struct bytes record, struct bytes path, struct buffer
 	if (!find_value(record, path, &scan) || json_take(&scan, '{') || json_take(&scan, '['))
 		return FNV_BASIS;
 	if (!json_take(&scan, '"'))
-		return add_to_hash(hash, take_literal(&scan), text);
+		return add_to_hash(hash, json_take_value(&scan), text);
 	for (size_t size = 1; size > 0 && scan.at < scan.end;) {
 		uint8_t out[4] = {*scan.at++};
 
@@ -260,7 +203,7 @@ bool json_field_text(struct bytes record, struct bytes path, struct bytes *out)
 	return true;
 }
 
-/* text: has passed skip_string. */
+/* text: has passed skip_value. */
 static void resolve_escapes(struct bytes text, struct buffer *out)
 {
 	while (text.size > 0) {

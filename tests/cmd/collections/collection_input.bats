@@ -122,7 +122,8 @@ same() {
 	refused '{"key":"a"}\n' '*it has no member "value": line 1*'
 	refused '[{"key":"a","value":1},\n{"key":"b","value":-1}]' "*the value -1 is not of type u64: line 2*"
 	refused '[{"key":"a","value":1},]' "*line 1: there is an extra comma in the JSON array"
-	refused 'a\0\t\0\x31\0\n\0' "*line 1: the text looks like UTF-16 without a byte-order mark*"
+	refused 'a\0\t\0\x31\0\n\0' "*is not of type u64*: line 1*"
+	refused '\xff\xfea\0\0\0' "*line 1: the text contains a NUL character*"
 	printf '17x\r\n' >value
 	run -64 mosaik-map put m alice - <value
 	[ "$output" = "mosaik-map: error[operand]: '17x' is not of type u64" ]
@@ -263,4 +264,48 @@ same() {
 	mosaik-map clear other-map
 	mosaik-map ls map | mosaik-map load other-map -q
 	mosaik-map dump other-map | cmp - map.dump
+}
+
+@test "load: a JSON array above 8 MiB may be on one line, and only its entries are limited" {
+	replicas map m a
+	replicas vec v b
+	replicas vec j c -- -T json
+	jq -cn '[range(90) | {key: "k\(.)", value: ("é" * 50000)}]' >entries
+	jq -c '.[]' entries | sort >wanted
+	for option in -q --format=dump; do
+		mosaik-map clear m
+		mosaik-map load m "$option" <entries
+		mosaik-map dump m | cmp - wanted
+	done
+	jq -c 'map(.value)' entries | mosaik-vec load v
+	jq 'map({value})' entries | mosaik-vec load v
+	[ "$(mosaik-vec len v)" = 180 ]
+	jq -c 'map({value})' entries >values
+	run -65 mosaik-vec load j <values
+	[[ $output == *'--format dump loads each element'* ]]
+	mosaik-vec load j --format dump <values
+	[ "$(mosaik-vec len j)" = 90 ]
+	run -65 mosaik-map load m --format ls <entries
+	[[ $output == *'line 1: the record that begins here is longer than the maximum'* ]]
+	run -65 mosaik-map load m < <(jq -c '[{key: "all", value: map(.value) | add}]' entries)
+	[[ $output == *'line 1: the record that begins here is longer than the maximum'* ]]
+}
+
+@test "dump and load keep keys and values of the greatest depth" {
+	replicas map m a -- -T json:json
+	replicas vec v b -- -T json
+	deepest=$(printf '%2048s' '' | tr ' ' '[')$(printf '%2048s' '' | tr ' ' ']')
+	mosaik-map put m "$deepest" "$deepest"
+	mosaik-vec push v "$deepest"
+	for store in 'map m' 'vec v'; do
+		read -r kind name <<<"$store"
+		mosaik "$kind" dump "$name" >dumped
+		printf '[\n%s\n]\n' "$(cat dumped)" >array
+		for file in dumped array; do
+			mosaik "$kind" clear "$name"
+			mosaik "$kind" load "$name" <"$file"
+			mosaik "$kind" dump "$name" | cmp - dumped
+		done
+	done
+	run -65 mosaik-map load m <<<"{\"key\":1,\"value\":[$deepest]}"
 }

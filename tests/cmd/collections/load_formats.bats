@@ -232,7 +232,7 @@ warns() {
 	[[ $output == *'line 2 has control characters'* ]]
 }
 
-@test "load reads an export of PowerShell, and warns of ASCII after UTF-16" {
+@test "load reads an export of PowerShell" {
 	replicas map m a
 	run -0 mosaik-map load m <<<$'#TYPE Host\r\n"Key","Value"\r\n"a","1"\r'
 	[ "$output$(mosaik-map ls m)" = $'a\t1' ]
@@ -241,11 +241,6 @@ warns() {
 	printf '{6F96},2\r\n' >ids.csv
 	mosaik-map load m <ids.csv
 	[ "$(mosaik-map get m '{6F96}')" = 2 ]
-	replicas set s b
-	for appended in $'web2\r' web; do
-		run -0 mosaik-set load s --header < <(printf 'Name\r\nweb1\r\n' | iconv -t UTF-16 && echo "$appended")
-		[[ $output == *'last line of the UTF-16 text has appended ASCII'* ]]
-	done
 }
 
 @test "a first line like that of PowerShell is kept wherever it can be an entry" {

@@ -97,20 +97,15 @@ static void utf16_becomes_utf8(void **state)
 		"<a\xC3\xA4><\xE2\x82\xAC>");
 	LINES("\xFE\xFF\0a\0\n\xD8\x3D\xDE\x00", "<a><\xF0\x9F\x98\x80>");
 	LINES("\xFE\xFF\0a\0\n\xDE\x00\0b",
-		"<a>2: the UTF-16 text contains an unpaired surrogate");
+		"<a>2: the text is not in the encoding that its byte-order mark names; save it as UTF-8");
 	LINES("\xFE\xFF\0a\0\n\xD8\x3D\0b",
-		"<a>2: the UTF-16 text contains an unpaired surrogate");
+		"<a>2: the text is not in the encoding that its byte-order mark names; save it as UTF-8");
 	LINES("\xFF\xFE"
 	      "a\0\n",
-		"1: the UTF-16 text ends inside a character");
-	LINES("\xFF\xFEx\0\n\0web\n", "<x><\xE6\x95\xB7\xE0\xA9\xA2>"); /* appended ASCII gets a warning */
-	LINES("a\0b\0\n\0", "1: the text looks like UTF-16 without a byte-order mark: convert it with "
-			    "iconv -f UTF-16LE -t UTF-8");
-	LINES("a\0\t\0b\0",
-		"1: the text looks like UTF-16 without a byte-order mark: convert it with iconv -f UTF-16LE -t UTF-8");
-	LINES("\0a\0b", "1: the text looks like UTF-16 without a byte-order mark: convert it with "
-			"iconv -f UTF-16LE -t UTF-8");
-	LINES("\xFF\xFE\0\0a\0\0\0", "1: the file is in UTF-32: convert it with iconv -f UTF-32 -t UTF-8");
+		"1: the text ends inside a character; save it as UTF-8");
+	LINES("\xFF\xFEx\0\n\0\0\0\n\0", "<x>2: the text contains a NUL character after its conversion; save it as UTF-8");
+	LINES("\xFF\xFE\0\0x\0\0\0\n\0\0\0\0\xF6\1\0", "<x><\xF0\x9F\x98\x80>");
+	LINES("\0\0\xFE\xFF\0\0\0x", "<x>");
 	JSON("\xFF\xFE{\0}\0\r\0\n\0", "<{}>");
 }
 
@@ -179,12 +174,33 @@ static void the_first_record_may_be_read_again(void **state)
 	(void)state;
 	assert_next(text, "[", 1);
 	text_in_again(text, TEXT_LINES);
-	assert_int_equal(text_in_all(text, &all), TEXT_RECORD);
+	assert_int_equal(text_in_peek(text, &all), TEXT_RECORD);
 	assert_true(bytes_equal(all, bytes_of_text("[\n1,\n2]\n")));
 	text_in_again(text, TEXT_JSON);
 	assert_next(text, "1", 2);
 	assert_next(text, "2", 3);
 	assert_int_equal(text_in_next(text, &all), TEXT_END);
+	text_in_free(text);
+}
+
+static void a_long_line_may_be_read_again_as_json(void **state)
+{
+	struct text_in *text = text_in_new(TEXT_LINE_STARTS, 4);
+	struct bytes start;
+
+	(void)state;
+	text_in_put(text, bytes_of_text("\n[1,22,33"));
+	assert_next(text, "", 1);
+	assert_next(text, "[1,22", 2);
+	text_in_again(text, TEXT_LINES);
+	assert_int_equal(text_in_peek(text, &start), TEXT_RECORD);
+	assert_true(bytes_equal(start, bytes_of_text("[1,22")));
+	text_in_again(text, TEXT_JSON);
+	assert_next(text, "1", 2);
+	assert_next(text, "22", 2);
+	assert_int_equal(text_in_next(text, &start), TEXT_WAIT);
+	text_in_put(text, bytes_of_text("3]"));
+	assert_next(text, "333", 2);
 	text_in_free(text);
 }
 
@@ -233,6 +249,7 @@ int main(void)
 		cmocka_unit_test(json_that_is_none_is_named_with_its_line),
 		cmocka_unit_test(too_long_is_said_at_once),
 		cmocka_unit_test(the_first_record_may_be_read_again),
+		cmocka_unit_test(a_long_line_may_be_read_again_as_json),
 		cmocka_unit_test(lines_are_joined),
 		cmocka_unit_test(ends_of_others_are_seen_ahead),
 	};

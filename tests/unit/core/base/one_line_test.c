@@ -42,6 +42,7 @@ static void nothing_is_lost_that_says_something(void **state)
 {
 	/* Other letters in UTF-16, half a letter, a NUL inside, a mark alone, marks in the wrong place. */
 	static const struct text kept[] = {TEXT("\xFF\xFE" "a\0\x01\x30"), TEXT("\xFF\xFE" "a\0b"), TEXT("\xFF\xFE" "a\0\0\0"), TEXT("a\0b"),
+		TEXT("\xFF\xFE\0\0" "a\0\0\0"), TEXT("\xFF\xFE" "\xE4\0"), TEXT("\xFF\xFE" "\xE4\0" "a"),
 		TEXT("\xFF\xFE"), TEXT("a\xEF\xBB\xBF"), TEXT("a\nb")};
 	static const struct text empty[] = {TEXT(""), TEXT(" \r\n"), TEXT("\xEF\xBB\xBF"), TEXT("\xFF\xFE" "\n\0")};
 

@@ -36,8 +36,7 @@ static struct text_in *read_text(void)
 		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(error));
 	text_in_put(text, buffer_bytes(&input));
 	buffer_fini(&input);
-	if (!text_in_end(text))
-		fail(EXIT_DATA, "entry", NULL, TEXT_MIXED);
+	text_in_end(text);
 	return text;
 }
 

@@ -120,9 +120,11 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 	line.argv = words->argv ? copy_words(words->argv) : NULL;
 	line.snapshot_every = words->snapshot_every;
 	if (line.family == FAMILY_STREAM)
-		line.stream = (struct stream_member_options){retention_text_parse(&words->keep), words->retry};
+		line.stream = (struct stream_member_options){retention_text_parse_line(&words->keep, &line.has_ambiguous_keep),
+			words->retry};
 	else if (words->keep.count > 0)
 		line.keep = log_retention_parse(words->keep.text[words->keep.count - 1]);
+	line.join_only |= line.has_ambiguous_keep;
 	read_rules(&words->common.rules, &line);
 	return line;
 }

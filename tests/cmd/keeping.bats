@@ -103,3 +103,24 @@ load helper
 	[ ! -e d ]
 	[ "$(mosaik-stream info s -w "$(scaled 60)" -o keep)" = '6000s 5000B' ]
 }
+
+@test "a serve line with an ambiguous retention creates no stream, but opens an existing one" {
+	printf '%s\n' 'data d' 'serve stream s --keep 100m --expect 1 --lan' >conf
+	run -0 mosaik-bootstrap --config conf --check
+	[[ $output == *'line 2'*'--keep is ambiguous'* ]]
+	has_fault() { mosaik-status | grep "stream 's' is not created"; }
+	ready mosaik-bootstrap --config conf >token 2>daemon.err
+	eventually has_fault
+	sed -i s/100m/6000s/ conf
+	kill "$pid"
+	status_of "$pid"
+	ready mosaik-bootstrap --config conf >token 2>daemon.err
+	mosaik-produce --replicated -w "$(scaled 60)" -m kept s
+	kill "$pid"
+	status_of "$pid"
+	sed -i s/6000s/100m/ conf
+	ready mosaik-bootstrap --config conf >token 2>daemon.err
+	mosaik-produce --replicated -w "$(scaled 60)" -m new s
+	[ "$(mosaik-consume --from begin --to end s | xargs)" = 'kept new' ]
+	eventually mosaik-status
+}

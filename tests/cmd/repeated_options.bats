@@ -23,3 +23,10 @@ refuses() { # OPTION WORD...
 	background mosaik-produce --data d --linger inf s </dev/null
 	[ "$(mosaik-consume -c 1 s)" = text ]
 }
+
+@test "a batch line with a second value is refused" {
+	printf '%s\n' 'set a' 'cas --from b --from a --to c' get >lines
+	background mosaik-cell serve c - --lan --expect 1 --data d <lines >out 2>said
+	eventually grep -q 'given twice' said
+	eventually grep -qx a out
+}

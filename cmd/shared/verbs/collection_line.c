@@ -85,6 +85,8 @@ static bool read_rest(struct line_words *words, struct collection_line *line, si
 		} else {
 			if (!verb_has_option(line->verb, line_options[option].name + strlen("--")))
 				return line_words_refuse(words, n, "is not an option of this verb in batch input");
+			if (part != PARTS && given[option] != 0)
+				return line_words_refuse(words, n, "is given twice, but takes one value");
 			given[option] = line->text.size;
 			if (part == PARTS)
 				continue;

@@ -4,7 +4,7 @@
  *      F1  A spooled record has the same publisher and number at every start.
  *      F2  Nothing is sent until the spool has synced that it is sending.
  *      F3  Only synced records are sent, and only confirmed ones are deleted.
- *      F4  A raw or whole input is declared after all earlier records are confirmed, so the stream's range has only its records.
+ *      F4  A raw or whole input is declared after all earlier records are confirmed, so its range has no others.
  */
 #include "client/publish/forwarder.h"
 

@@ -216,7 +216,7 @@ ttl_is_below() { [ "$(mosaik-map ttl m lease)" -lt "$1" ]; }
 	mosaik-set add s a1 b1
 	run -64 mosaik-set rm s --prefix a --prefix b
 	prints 2 mosaik-set len s
-	prints b1 mosaik-set ls s --prefix a --prefix b
+	run -64 mosaik-set ls s --prefix a --prefix b
 }
 
 @test "load refuses a backup file, and names restore" {

@@ -6,13 +6,14 @@ import shutil
 import signal
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from testbed import require
 
 from .plan import MIB, SPARES, Plan
-from .session import Session
+from .session import WAIT, Session
 
 SERVE_OPTIONS = {"stream": "--keep all", "group": "--keep 1M"}
 AUDIT_FAILURE = "memory audit failed"
@@ -40,8 +41,8 @@ class Daemon:
         words = ["prlimit", f"--data={self.threshold}"] if cluster.plan.uses_ulimit else []
         words += ["mosaik-bootstrap", "--name", self.name, "--data", self.name, "--bind", cluster.peers[self.slot],
                   "--metrics", f"{cluster.address}:{9701 + self.slot}", "--memory-limit", f"{self.limit // MIB}M",
-                  "--expect", "3"]
-        for kind, name in cluster.plan.stores + SPARES:
+                  "--expect", "3"] + ["--pool"] * bool(cluster.plan.placed)
+        for kind, name in cluster.plan.served:
             words += ["--serve", f"{kind} {name} {SERVE_OPTIONS.get(kind, '')}"]
         variables = {"MOSAIK_TEST_AUDIT": "1", "LD_PRELOAD": str(cluster.library), "SLOW_DISK": str(self.disk_delay),
                      "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
@@ -111,7 +112,11 @@ class Cluster:
             daemon.start()
         session.thread(self.supervise)
         session.thread(self.scrape)
+        session.parallel([partial(self.create, *store) for store in self.plan.placed], 4)
         self.await_voters()
+
+    def create(self, kind: str, name: str) -> None:
+        self.session.insist(f"mosaik-{kind}", "create", name, *SERVE_OPTIONS.get(kind, "").split(), *WAIT)
 
     def replace(self, old: Daemon) -> Daemon:
         shutil.rmtree(old.data)
@@ -143,11 +148,14 @@ class Cluster:
         lines = [line for daemon in self.daemons for line in daemon.metrics if line.startswith("mosaik_memory_budget_bytes ")]
         return min((float(line.split()[1]) for line in lines), default=42 * MIB)
 
+    def streams_led_by(self, daemon: Daemon) -> int:
+        return sum(store["kind"] == "stream" and store["leader"] == daemon.name for store in self.status().get("stores", []))
+
     def await_voters(self) -> None:
-        """Wait until every store and the lock group survive the loss of a daemon."""
+        """Wait until every store, the lock group and any registry survive the loss of a daemon."""
         def is_complete() -> bool:
             stores = self.status().get("stores", [])
-            return len(stores) > len(self.plan.stores + SPARES) and all(
+            return len(stores) > len(self.plan.stores + SPARES) + bool(self.plan.placed) and all(
                 store["voters"] == store["up"] == 3 and store["survives"] for store in stores)
 
         self.session.eventually("every store has three voters that are up", is_complete, 1)

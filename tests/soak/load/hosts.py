@@ -1,12 +1,16 @@
 """Activities that stop, slow down or replace a daemon."""
 import random
 import signal
+from functools import partial
 
 from .clients import write_widely
 from .cluster import Daemon
 from .plan import MIB
 from .session import WAIT
 from .world import World
+
+FLOOD_SIZE = 6 * MIB    # for each stream; more than its own backlog may hold
+FLOOD_RECORD_SIZE = 250_000
 
 
 def stop_one(world: World, draw: random.Random) -> Daemon:
@@ -37,6 +41,8 @@ def new_host(world: World, draw: random.Random) -> None:
     old = stop_one(world, draw)
     new = cluster.replace(old)
     new.start()
+    if world.plan.placed:       # the pool would otherwise wait for the old daemon's return
+        world.session.insist("mosaik-node", "remove", old.name, *WAIT)
     new.await_health()
     cluster.await_voters()
     # These commands fail harmlessly if the replacement has already made the cluster forget the old daemon.
@@ -49,20 +55,51 @@ def slow_disk(world: World, draw: random.Random) -> None:
     links = [daemon.disk_delay for daemon in draw.sample(world.cluster.daemons, draw.choice([1, 1, 2, 3]))]
     # One slow follower falls far behind. A slow quorum makes the writes queue up.
     delay = draw.choice([100, 500, 2000] if len(links) == 1 else [30, 150])
-    session.note(f"syncs take {delay} ms longer: {[link.name for link in links]}")
-    counter.write_bytes(b"")
 
     def has_delayed() -> bool:
         if not counter.stat().st_size:
             session.insist("mosaik-map", "del", world.maps[0].name, "absent", *WAIT)
         return counter.stat().st_size > 0
 
-    for link in links:
-        link.symlink_to(str(delay))
-    writer = session.thread(world.write, draw.choice(world.maps), random.Random(draw.random()), 8 * MIB)
-    session.pause(draw.uniform(3, 8))
-    session.eventually("a sync is delayed", has_delayed)
-    for link in links:
-        link.unlink()
-    session.count("delayed syncs", counter.stat().st_size)
+    with world.slowing:
+        counter.write_bytes(b"")
+        for link in links:
+            link.symlink_to(str(delay))
+        session.note(f"syncs take {delay} ms longer: {[link.name for link in links]}")
+        writer = session.thread(world.write, draw.choice(world.maps), random.Random(draw.random()), 8 * MIB)
+        session.pause(draw.uniform(3, 8))
+        session.eventually("a sync is delayed", has_delayed)
+        for link in links:
+            link.unlink()
+        session.count("delayed syncs", counter.stat().st_size)
     writer.join()
+
+
+def gather_leaders(world: World, target: Daemon) -> None:
+    """Restart the other daemons in turn. Each hands its stores over, and they return only when they are idle."""
+    cluster = world.cluster
+    for daemon in [daemon for daemon in cluster.daemons if daemon is not target] * 2:
+        cluster.await_voters()
+        if cluster.streams_led_by(target) >= 0.8 * len(world.streams):
+            return
+        daemon.stop(signal.SIGTERM)
+        daemon.start()
+    cluster.await_voters()
+
+
+def slow_leader(world: World, draw: random.Random) -> None:
+    """The smallest daemon leads most streams on a slow disk. Its followers commit without it, and every stream is busy."""
+    session, daemon = world.session, min(world.cluster.daemons, key=lambda daemon: daemon.limit)
+    # Only the first flood is exempt from the rations, which keep the disk use of a seed low.
+    batches = [world.stream_batch(stream, draw, FLOOD_SIZE) if session.counts["floods"]
+               else world.batches.add(FLOOD_SIZE // FLOOD_RECORD_SIZE, FLOOD_RECORD_SIZE, False) for stream in world.streams]
+    tasks = [partial(stream.publish, batch) for stream, batch in zip(world.streams, batches)]
+    with world.slowing:
+        gather_leaders(world, daemon)
+        session.count("streams led on a slow disk", world.cluster.streams_led_by(daemon))
+        daemon.disk_delay.symlink_to("400")
+        publishers = session.thread(session.parallel, tasks, len(tasks))
+        publishers.join(15)
+        daemon.disk_delay.unlink()
+    publishers.join()
+    session.count("floods")

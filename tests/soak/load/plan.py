@@ -26,11 +26,15 @@ class Plan:
         self.compressible_share = draw.choice([0.2, 0.5, 0.8])
         self.budget_share = draw.choice([0.3, 0.5, 0.7])    # above this part of the budget, writers delete from collections
         self.lanes = draw.randint(3, 5)
+        share = [0, 0.5, 0.5, 1, 1][seed % 5]
+        self.placed = [store for store in self.stores if store[0] != "group" and draw.random() < share]
+        self.served = [store for store in self.stores + SPARES if store not in self.placed]
 
     def __str__(self) -> str:
         kinds = Counter(kind for kind, _ in self.stores + SPARES)
         return (f"limits {'/'.join(str(limit // MIB) for limit in self.limits)} MiB{' with ulimit -d' * self.uses_ulimit}, "
-                f"{sum(kinds.values())} stores ({', '.join(f'{count} {kind}' for kind, count in kinds.items())})")
+                f"{sum(kinds.values())} stores ({', '.join(f'{count} {kind}' for kind, count in kinds.items())}), "
+                f"{len(self.placed)} of them placed")
 
 
 def choose_stores(draw: random.Random, count: int, streams_max: int) -> list[tuple[str, str]]:

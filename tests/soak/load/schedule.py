@@ -11,8 +11,9 @@ ACTIVITIES: dict[str, Callable[[World, random.Random], None]] = {
     "bulk": clients.bulk, "fill": clients.fill, "ordered": clients.ordered, "prefetch": clients.prefetch, "idle": clients.idle,
     "slow-readers": clients.slow_readers, "watchers": clients.watchers, "gateway": gateway.gateway, "backup": backups.backup,
     "slow-disk": hosts.slow_disk, "restart": hosts.restart, "catch-up": hosts.catch_up, "new-host": hosts.new_host,
-    "resolve": conflicts.resolve}
-EXCLUSIVE = ["restart", "catch-up", "new-host", "resolve"]      # these share one lane, so that every store keeps its quorum
+    "resolve": conflicts.resolve, "slow-leader": hosts.slow_leader}
+# These share one lane, so that every store keeps its quorum.
+EXCLUSIVE = ["restart", "catch-up", "new-host", "resolve", "slow-leader"]
 
 
 class Schedule:

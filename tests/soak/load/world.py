@@ -30,6 +30,7 @@ class World:
         self.replayed = Stream(session, batches, "replayed")
         self.split = Collection(session, batches, "map", "split")
         self.is_filling = False
+        self.slowing = threading.Lock()     # held while a disk is slow
         self.shrinking = threading.Lock()
 
     def set_marker(self, store: Collection, number: int) -> bytes:

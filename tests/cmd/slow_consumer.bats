@@ -7,6 +7,7 @@ load delivery
 
 @test "a producer waits for a paused consumer beside a fast one, and names it" {
 	MOSAIK_TIMEOUT=$(scaled 120)
+	export MOSAIK_TIMEOUT
 	seq 6000000 >input
 	mkfifo pipe
 	close_gate

@@ -74,7 +74,7 @@ struct world {
 	uint64_t tries_max, poison, missed;
 	msec paused_until, deadline;
 	bool allows_pauses;
-	bool is_done[READER * RECORDS], is_dead[READER * RECORDS];
+	bool is_done[READER * RECORDS], has_failed[READER * RECORDS];
 };
 
 static const struct id group = {{1}};
@@ -185,8 +185,8 @@ static void pull_facts(void *self)
 	while (node_next_fact(site->publisher.spool.node, &fact)) {
 		if (fact.kind != NODE_STREAM)
 			continue;
-		if (fact.stream.kind == PRODUCER_GAVE_UP)
-			site->world->is_dead[site->journal.number[fact.stream.sequence]] = true;
+		if (fact.stream.kind == PRODUCER_KEPT)
+			site->world->has_failed[site->journal.number[fact.stream.sequence]] = true;
 		publisher_on_fact(&site->publisher, site->world->sim->now, &fact.stream);
 		blob_drop(fact.stream.message);
 	}
@@ -409,8 +409,10 @@ static const char *poison_job(struct world *world)
 		}
 	}
 	for (uint64_t number = 0; number < sources * RECORDS; number++)
-		if (world->is_dead[number] != (number == world->poison))
-			return number == world->poison ? "the poison job is not dead-lettered" : "a good job is dead-lettered";
+		if (world->has_failed[number] != (number == world->poison))
+			return number == world->poison ? "the poison job has not failed" : "a good job has failed";
+	if (world->site->outcome.kept != 1)
+		return "the journal does not keep the poison job";
 	return count_done(world) == sources * RECORDS - 1 ? NULL : "a good job is not done";
 }
 

@@ -27,13 +27,16 @@ static enum string_result compare_string(struct json_scan *scan, struct bytes wa
 
 	while (scan->at < scan->end) {
 		uint8_t out[4];
-		size_t size = 1;
+		size_t size;
 
 		out[0] = *scan->at++;
 		if (out[0] == '"')
 			return same && at == wanted.size ? STRING_SAME : STRING_OTHER;
-		if (out[0] == '\\')
-			size = json_escape(scan, out);
+		if (out[0] != '\\') {
+			same = same && at < wanted.size && out[0] == wanted.data[at++];
+			continue;
+		}
+		size = json_escape(scan, out);
 		if (size == 0)
 			return STRING_BAD;
 		same = same && size <= wanted.size - at && memcmp(out, wanted.data + at, size) == 0;

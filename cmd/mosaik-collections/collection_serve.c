@@ -15,6 +15,7 @@
 struct serve {
 	struct host_loop loop;
 	struct serve_lines *lines;         /* NULL: stdin is not read */
+	int lines_status;                  /* once they are closed */
 };
 
 static void on_fact(void *self, msec now, const struct group_fact *fact)
@@ -44,7 +45,7 @@ static void close_lines(void *self)
 {
 	struct serve *serve = self;
 
-	serve_lines_close(serve->lines);
+	serve->lines_status = serve_lines_close(serve->lines);
 	serve->loop.ops = (struct host_loop_ops){0};
 }
 
@@ -90,5 +91,7 @@ int collection_serve_run(const struct collection_invocation *invocation)
 			.shape = serve.loop.replica->host.line.shape, .runtime = serve.loop.session.runtime, .ticket = HOST_LOOP_TICKET});
 		serve.loop.ops = (struct host_loop_ops){.on_fact = on_fact, .turn = turn_lines, .close = close_lines};
 	}
-	return host_loop_run(&serve.loop);
+	int status = host_loop_run(&serve.loop);
+
+	return status == EXIT_YES ? serve.lines_status : status;
 }

@@ -42,6 +42,7 @@ struct serve_lines {
 	uint64_t number;
 	uint64_t ticket;
 	unsigned warned;                   /* see field_warn */
+	uint64_t failures;                 /* lines that were reported as invalid or refused */
 	bool awaits_leader;                /* that was reported, and no line has finished since */
 };
 
@@ -72,10 +73,14 @@ static void close_feed(struct serve_lines *lines)
 	lines->feed = NULL;
 }
 
-void serve_lines_close(struct serve_lines *lines)
+int serve_lines_close(struct serve_lines *lines)
 {
 	if (!lines)
-		return;
+		return EXIT_YES;
+	int status = lines->failures > 0 ? EXIT_DATA : EXIT_YES;
+
+	if (lines->failures > 0)
+		report("line", NULL, "%" PRIu64 " of the lines of stdin failed", lines->failures);
 	if (!list_is_empty(&lines->lines))
 		report("stopped", NULL, "line %" PRIu64 " of stdin and the lines after it may not have been executed",
 			LIST_OF(lines->lines.next, struct line, place)->number);
@@ -86,19 +91,21 @@ void serve_lines_close(struct serve_lines *lines)
 	close_feed(lines);
 	output_close(lines->output);
 	memory_free(lines);
+	return status;
 }
 
-static void complain(const struct line *line, const char *problem)
+static void complain(struct serve_lines *lines, const struct line *line, const char *problem)
 {
+	lines->failures++;
 	report("line", NULL, "line %" PRIu64 " of stdin: %s", line->number, problem);
 }
 
-static void complain_of_job(const struct line *line)
+static void complain_of_job(struct serve_lines *lines, const struct line *line)
 {
 	char text[VALUES_PROBLEM_SIZE];
 
 	(void)job_report_refusal(&line->call, text);
-	complain(line, text);
+	complain(lines, line, text);
 }
 
 /* Prints and frees the lines at the front that are done. */
@@ -122,7 +129,7 @@ static void put_next(struct serve_lines *lines, struct line *line, struct group 
 	buffer_clear(&line->request);
 	if (!verb_next(&line->call, &line->request)) {
 		if (line->call.problem[0] != '\0')
-			complain(line, line->call.problem);
+			complain(lines, line, line->call.problem);
 		line->is_done = true;
 	} else if (verb_proposes(&line->call)) {
 		line->ticket = ++lines->ticket;
@@ -149,7 +156,7 @@ static void read_line(struct serve_lines *lines, struct bytes record)
 	line = memory_new(sizeof *line);
 	line->number = lines->number;
 	if (!collection_line_read(&words, record, &line->text)) {
-		complain(line, words.problem);
+		complain(lines, line, words.problem);
 		line_free(line);
 		return;
 	}
@@ -191,6 +198,7 @@ static enum feed_status next_record(struct serve_lines *lines, struct bytes *rec
 	status = text_feed_next(lines->feed, record);
 	if (status != FEED_BAD)
 		return status;
+	lines->failures++;
 	if (!text_in_pass_long(text))
 		report("stopped", NULL, "the rest of stdin is ignored; the replica keeps running");
 	return FEED_RECORD;
@@ -288,7 +296,7 @@ void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now
 	if (status == EXIT_YES)
 		job_report_answer(&line->call, blob_bytes(fact->bytes));
 	else if (status == EXIT_NO && line && fact->reason == OK && verb_is_push(line->text.verb))
-		complain_of_job(line);
+		complain_of_job(lines, line);
 	if (status == EXIT_YES)
 		status = read_rest(line, &view);
 	if (view)
@@ -300,7 +308,7 @@ void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now
 			snprintf(line->call.problem, sizeof line->call.problem, "the store has reached its quota or a memory budget");
 		else if (fact->reason != OK)
 			snprintf(line->call.problem, sizeof line->call.problem, "this replica %s", error_text(fact->reason));
-		complain(line, line->call.problem);
+		complain(lines, line, line->call.problem);
 		line->is_done = true;
 	} else if (group) {
 		put_next(lines, line, group, now);

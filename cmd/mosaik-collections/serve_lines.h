@@ -23,7 +23,8 @@ struct serve_lines_options {
 	uint64_t ticket;
 };
 struct serve_lines *serve_lines_open(const struct serve_lines_options *options);
-void serve_lines_close(struct serve_lines *lines);                   /* NULL is fine */
+/* Returns EXIT_DATA if a line has failed, and otherwise EXIT_YES. NULL is fine. */
+int serve_lines_close(struct serve_lines *lines);
 
 /* Starts as many lines as may be under way. Returns EXIT_YES, or the status with which the program must end. */
 int serve_lines_begin(struct serve_lines *lines, struct group *group, msec now);

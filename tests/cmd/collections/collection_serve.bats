@@ -173,7 +173,8 @@ says() {
 	grep -q 'rest of stdin is ignored' other
 	kill "$pid"
 	status_of "$pid"
-	[ "$exit_status" = 0 ]
+	[ "$exit_status" = 65 ]
+	grep -q '1 of the lines of stdin failed' other
 }
 
 @test "serve -: thousands of lines are under way together, and come out as one after the other" {
@@ -486,7 +487,7 @@ says() {
 	says 0 value mosaik-map get m key
 	kill -TERM "$pid"
 	status_of "$pid"
-	[ "$exit_status" = 0 ]
+	[ "$exit_status" = 65 ]
 	grep -q 'line 1 of stdin' err
 }
 

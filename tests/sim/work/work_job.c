@@ -23,12 +23,13 @@ void work_draw_job(const struct work_content *seen, const struct work_moment *mo
 	if (op->verb == WORK_BACK && !op->undone)
 		op->status = (uint8_t)rng_below(&rng, 4);
 	op->has_report = op->verb == WORK_PUT_MANY;
-	op->conditions = op->has_report ? (unsigned)rng_below(&rng, 8) : 0;
+	op->conditions = op->has_report ? (unsigned)rng_below(&rng, 4) : 0;
 	for (size_t i = 0; (op->conditions & PQUEUE_ABSENT_OR_EQUAL) && i < op->many; i++) {
 		size_t at = work_find(seen, op->item[i].key);
 
 		if (at < seen->count && rng_below(&rng, 2) == 0)
 			op->item[i].value = seen->item[at].value; /* a drawn value is always new */
+		op->with.value = op->item[0].value; /* a delayed push is encoded from `with` */
 	}
 }
 

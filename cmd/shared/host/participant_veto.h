@@ -2,8 +2,8 @@
  * participant_veto.h - keeps a replica without a history from bootstrapping an empty store while the real one may exist.
  *
  * The replica vetoes the bootstrap while it has a quarantined copy (participant_quarantine.h). Without --expect, it also does
- * while a peer that its node names has not answered, and while its directory has the store under another secret (other_secret.h).
- * It still joins a history.
+ * while a peer that its node names has not answered, and while its directory has the store under another secret
+ * (other_secret.h). It still joins a history.
  */
 #ifndef CMD_PARTICIPANT_VETO_H
 #define CMD_PARTICIPANT_VETO_H

@@ -223,7 +223,8 @@ static void warn_if_peers_are_silent(const struct participant *participant)
 		warn("bootstrapped a new, empty %s '%s' although %zu of %zu named peers did not answer; if they have this %s, "
 		     "writes here cause a conflict%s",
 			participant->options.kind, participant->options.name, named - answered, named,
-			participant->options.kind, participant->options.expect == 1 ? " (omit --expect 1 to wait for them)" : "");
+			participant->options.kind,
+			participant->options.expect == 1 ? " (omit --expect 1 to wait for them)" : "");
 }
 
 static void warn_excluded(const struct participant *participant, const struct id *peer)

@@ -5,6 +5,7 @@
 
 #include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/options/exit.h"
+#include "core/wire/level.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
 #define RETRY_AFTER 200 /* msec */
@@ -140,23 +141,14 @@ static int status_before_upload(struct remote *remote, enum error reason)
 	return status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE ? EXIT_TEMPORARY : status;
 }
 
-/* Returns ERROR_OLDER_MEMBER unless the stream accepts the commands of this version. marker: as in stream_command_probe. */
-static enum error probe_gate(const struct common *common, struct remote *remote, uint64_t marker)
+static int report_closed(void)
 {
-	struct buffer probe = {0};
-
-	if (!remote_has_capabilities(remote, marker))
-		return ERROR_OLDER_MEMBER;
-	stream_command_probe(marker, &probe);
-	enum error reason = ask(common, remote,
-		&(struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true, .bytes = buffer_bytes(&probe)})
-				    .reason;
-
-	buffer_fini(&probe);
-	return reason;
+	report("older-member", NULL,
+		"a replica of 0.7 has not ended an earlier upgrade; upgrade its host, or run 'mosaik node end-upgrade' of 0.7");
+	return EXIT_PROTOCOL;
 }
 
-/* A closed gate would leave a stream with marks or new filters half restored, because they follow the records. */
+/* A member whose gate is closed would store the records uncompressed, or refuse the marks and filters that follow them. */
 static int inspect_target(const struct common *common, struct remote *remote, struct restore_plan *plan,
 	struct stream_info *info)
 {
@@ -166,26 +158,9 @@ static int inspect_target(const struct common *common, struct remote *remote, st
 		return status_before_upload(remote, reply.reason);
 	if (stream_info_decode(reply.result, info) != OK)
 		return remote_malformed();
-	uint64_t needs = stream_state_items_needs(plan->stream.items);
-	enum error reason = probe_gate(common, remote, needs & SKILL_V0_7 ? SKILL_V0_7 : SKILL_V0_6);
+	unsigned level = level_needed(stream_state_items_needs(plan->stream.items) | SKILL_V0_6);
 
-	plan->compresses = reason == OK;
-	if (reason == ERROR_OLDER_MEMBER && (needs & ~SKILL_GATE) == 0)
-		return EXIT_YES;
-	return status_before_upload(remote, reason);
-}
-
-static int report_outgrown(const char *name, struct stream_retention retention, uint64_t plain_size)
-{
-	char keep[RETENTION_TEXT_SIZE];
-
-	retention.bytes = (plain_size / MIB + 1) * (uint64_t)MIB;
-	retention_text_format(retention, keep);
-	report("older-member", NULL,
-		"stream '%s' stores records uncompressed until its upgrade to 0.6 has ended, and its retention is too small "
-		"for that; run 'mosaik-stream keep %s %s', or finish the upgrade",
-		name, name, keep);
-	return EXIT_PROTOCOL;
+	return remote_member_has(remote, level_closed_bit(level)) ? report_closed() : EXIT_YES;
 }
 
 static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
@@ -195,18 +170,8 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	enum stream_restore_step step = STREAM_RESTORE_CONTINUES;
 	struct restore_reply reply = {.reason = OK};
 	struct stream_restore restore;
-	struct saved_stream sent = *stream;
-	struct buffer items = {0};
 
-	if (!remote_members_have(remote, SKILL_GATE) && (stream_state_items_needs(stream->items) & SKILL_GATE)) {
-		warn("stream '%s' has a replica of 0.4, so its consumer groups "
-		     "keep their offsets but lose their order and attempts",
-			saved->name);
-		stream_state_items_drop_modes(stream->items, &items);
-		sent.items = buffer_bytes(&items);
-	}
-	backup_stream_restore_init(&restore, &sent, &saved->hash);
-	restore.compresses = plan->compresses;
+	backup_stream_restore_init(&restore, stream, &saved->hash);
 	remote_set_idempotent(remote, true);
 	while (step == STREAM_RESTORE_CONTINUES && reply.reason == OK) {
 		reply = ask(common, remote,
@@ -215,7 +180,6 @@ static int upload(const struct common *common, struct remote *remote, const stru
 			step = backup_stream_restore_result(&restore, reply.result);
 	}
 	backup_stream_restore_fini(&restore);
-	buffer_fini(&items);
 	if (step == STREAM_RESTORE_DONE)
 		*version = reply.position;
 	return step == STREAM_RESTORE_DONE ? EXIT_YES : report_failure(remote, saved->name, step, reply.reason);
@@ -244,8 +208,8 @@ int streams_plan(const struct backup_settings *settings, const struct backup_sto
 	status = remote_free(remote, inspect_target(&settings->common, remote, plan, &info));
 	if (status != EXIT_YES)
 		return status;
-	plan->forecast = backup_stream_forecast(&plan->stream, plan->compresses, info.retention, wall);
-	return plan->forecast.outgrows ? report_outgrown(saved->name, info.retention, plan->forecast.bytes) : EXIT_YES;
+	plan->forecast = backup_stream_forecast(&plan->stream, info.retention, wall);
+	return EXIT_YES;
 }
 
 int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
@@ -257,8 +221,6 @@ int streams_restore(const struct backup_settings *settings, const struct backup_
 
 	if (!remote)
 		return status;
-	if (plan->compresses)
-		remote_require(remote, SKILL_V0_6);
 	status = upload(&settings->common, remote, saved, plan, version);
 	if (status == EXIT_YES)
 		report_restored(saved->name, !id_equal(&saved->id, &target->id), plan->stream.records, plan->forecast.deleted);

@@ -12,7 +12,6 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 
 struct restore_plan {
 	struct saved_stream stream; /* borrows from the backup */
-	bool compresses; /* the target stores compressed batches */
 	struct restore_forecast forecast;
 };
 

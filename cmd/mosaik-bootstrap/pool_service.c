@@ -13,10 +13,8 @@
 #include "cmd/shared/options/notice.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
-#include "core/wire/level.h"
 #include "io/os/disk_wait.h"
 #include "mesh/discovery/group_name.h"
-#include "node/node_gate.h"
 #include "node/node_memory.h"
 
 /* All times are in msec. */
@@ -377,8 +375,7 @@ static void check_founding(struct pool_service *pool, msec now)
 	if (!group || !group_role(group).has_entries)
 		verdict = pool_network_judge(&pool->network, group);
 	if (!pool->registry && stores_are_tried(pool->options.stores) &&
-		(pool_network_lists_registry(&pool->network) ||
-			(verdict != FOUNDING_AWAITS_PEER && node_gate_network_level(node_of(pool)) == level_latest())))
+		(pool_network_lists_registry(&pool->network) || verdict != FOUNDING_AWAITS_PEER))
 		join_registry(pool);
 	if (group) {
 		group_role_set_bootstrap(group, now, verdict == FOUNDING_CLEAR ? BOOTSTRAP_REQUESTED : BOOTSTRAP_NEVER);
@@ -403,11 +400,9 @@ static void review_voters(struct pool_service *pool, msec now)
 		stores_wake(pool->registry);
 }
 
-static enum pool_standing standing_of(const struct pool_service *pool, enum drain_mode drain)
+static enum pool_standing standing_of(enum drain_mode drain)
 {
-	if (drain != DRAIN_OFF)
-		return STANDING_DRAINED;
-	return !pool->registry && node_gate_network_level(node_of(pool)) < level_latest() ? STANDING_UPGRADING : STANDING_OPEN;
+	return drain != DRAIN_OFF ? STANDING_DRAINED : STANDING_OPEN;
 }
 
 static void publish(struct pool_service *pool, msec now)
@@ -528,8 +523,8 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 		check_founding(pool, now);
 	else if (now >= pool->founding_check_at)
 		pool->founding_check_at = now + PUBLISH_EVERY;
-	if (now >= pool->publish_at || standing_of(pool, drain) != pool->standing) {
-		pool->standing = standing_of(pool, drain);
+	if (now >= pool->publish_at || standing_of(drain) != pool->standing) {
+		pool->standing = standing_of(drain);
 		publish(pool, now);
 		pool_network_review_announced(&pool->network, &pool->agent.memory.tombstones);
 		review_voters(pool, now);
@@ -573,7 +568,7 @@ bool pool_service_has_opened(const struct pool_service *pool)
 
 const char *pool_service_obstacle(const struct pool_service *pool)
 {
-	if (!pool || pool->standing == STANDING_UPGRADING || pool_agent_is_settled(&pool->agent))
+	if (!pool || pool_agent_is_settled(&pool->agent))
 		return NULL;
 	return pool->agent.first_read_at == MSEC_NEVER ? "the registry of the pool has not been read yet\n"
 						       : "the node is taking over the placed stores of its host\n";

@@ -82,7 +82,7 @@ static void step(void *self, struct tour_group *group)
 	struct tour *tour = self;
 	uint64_t skills = catalog_skills(catalog_client_catalog(tour->search.client), &group->link.status.peer);
 	struct client_request request = {.kind = REQUEST_ADMIN, .verb = VERB_OPEN_LEVEL(level_latest())};
-	enum error error = level_supported(skills) == level_latest() ? tour_ask(tour, group, request) : ERROR_OLDER_MEMBER;
+	enum error error = level_is_upgraded(skills) ? tour_ask(tour, group, request) : ERROR_OLDER_MEMBER;
 
 	if (error == OK)
 		group->state = STORE_FINISHED;

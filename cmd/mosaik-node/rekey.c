@@ -279,6 +279,17 @@ static struct id new_id_of(const struct rekey *rekey, const struct id *id, const
 	return *id;
 }
 
+static bool read_known_stores(const struct host_rekey *run, const char *name, char path[PATH_MAX], struct known_stores *out)
+{
+	struct buffer content = {0};
+	bool is_read = directory_join(run->root, name, path) == 0 &&
+		file_read_path(path, KNOWN_STORES_SIZE_MAX, &content) == 0 &&
+		known_stores_decode(buffer_bytes(&content), &run->found.from, out) == OK;
+
+	buffer_fini(&content);
+	return is_read;
+}
+
 static int move_known_stores(const struct host_rekey *run)
 {
 	struct known_stores old = {0}, new = {0};
@@ -286,9 +297,7 @@ static int move_known_stores(const struct host_rekey *run)
 	char path[PATH_MAX];
 	int error = 0;
 
-	if (directory_join(run->root, "known-stores", path) == 0 &&
-		file_read_path(path, KNOWN_STORES_SIZE_MAX, &content) == 0 &&
-		known_stores_decode(buffer_bytes(&content), &run->found.from, &old) == OK) {
+	if (read_known_stores(run, "known-stores.2", path, &old) || read_known_stores(run, "known-stores", path, &old)) {
 		for (size_t i = 0; i < old.stores.count; i++) {
 			struct seen_store *store = old.stores.slot[i].value;
 			struct id id = new_id_of(&run->found, &old.stores.slot[i].key, store->listed);
@@ -296,7 +305,6 @@ static int move_known_stores(const struct host_rekey *run)
 			if (!id_table_get(&new.stores, &id))
 				id_table_put(&new.stores, &id, store);
 		}
-		buffer_clear(&content);
 		known_stores_encode(&new, &run->found.to, 1, &content);
 		error = rekey_act_as_owner(path);
 		if (error == 0)

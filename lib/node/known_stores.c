@@ -157,10 +157,9 @@ struct listing_of {
 	struct known_origin origin;
 };
 
-/* Version 0.4 does not announce a data directory, but its daemons usually have one. */
 static bool is_durable(const struct card *card)
 {
-	return (card->skills & SKILL_DURABLE) != 0 || ((card->skills & SKILL_POSTS) == 0 && known_is_permanent(card));
+	return (card->skills & SKILL_DURABLE) != 0;
 }
 
 /* A daemon that has lost its key returns as a new node. */
@@ -275,7 +274,6 @@ static void observe_group(struct known_stores *known, const struct card *card, c
 
 static void observe_node(struct known_stores *known, const struct card *card)
 {
-	bool may_have_spool = (card->skills & (SKILL_DURABLE | SKILL_POSTS)) != SKILL_POSTS;
 	char id[ID_SHORT_SIZE];
 
 	id_format_short(&card->peer, id);
@@ -283,7 +281,7 @@ static void observe_node(struct known_stores *known, const struct card *card)
 		observe(known, &card->peer, (struct listing_of){card, KNOWN_DAEMON, .name = card->host ? card->host : id});
 	for (size_t i = 0; i < card->groups.count; i++)
 		observe_group(known, card, &card->groups.id[i]);
-	for (size_t i = 0; card->groups.count == 0 && may_have_spool && i < card->streams.count; i++) {
+	for (size_t i = 0; card->groups.count == 0 && is_durable(card) && i < card->streams.count; i++) {
 		struct id key = known_producer_id(&card->peer, &card->streams.id[i]);
 		const char *name = card_name(card, &card->streams.id[i]);
 		struct id note = replica_note_id(&card->streams.id[i]);

@@ -8,7 +8,7 @@
  *
  * A store that a daemon names as destroyed (discovery/pool_note.h) stays dismissed, even if a host returns with an old copy.
  *
- * There are two stored forms. Version 0.4 knows only the first, which has only the stores.
+ * There are two stored forms. The first has only the stores, which is all that survives a new network secret.
  *
  *      [1, network fingerprint, [[id, listed name, absent since]...]]
  *      [2, network fingerprint, [[id, listed name, absent since, kind, fate, is durable, peer, start, update, listers,

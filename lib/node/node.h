@@ -229,14 +229,14 @@ void node_client_free(struct node *node, struct client *client);   /* no facts f
 
 /*
  * Asks a peer how it is; parts: enum report_part. link: the one of its last answer, to be used again, or 0. Returns the link.
- * NODE_REPORT tells the answer, which may never come. Only for peers with SKILL_REPORTING.
+ * NODE_REPORT tells the answer, which may never come.
  */
 link_id node_report_ask(struct node *node, const struct id *peer, link_id link, uint64_t parts);
 /* Tells what this node would answer, without a link. What `told` is given is borrowed; its peer is this node. */
 void node_report(const struct node *node, msec now, report_sink *told, void *self);
 void node_report_dismiss(struct node *node, link_id link, const struct report_dismissal *dismissal);
 void node_report_end(struct node *node, link_id link);             /* closes it; no facts follow. 0, or one that is gone, is fine */
-/* Keeps a connection with a relay, or with a member for which we relay: see reports_hold. Only for peers with SKILL_REPORTING. */
+/* Keeps a connection with a relay, or with a member for which we relay: see reports_hold. */
 void node_hold(struct node *node, const struct id *peer);
 void node_let_go(struct node *node, const struct id *peer);
 void node_ping_held(struct node *node, const struct id *peer);                /* see reports_ping */

@@ -11,7 +11,9 @@
 
 static unsigned level_of(const struct card *card)
 {
-	return card->groups.count > 0 ? level_announced(card->skills) : level_latest();
+	bool is_upgraded = level_is_upgraded(card->skills) && (card->skills & level_closed_bit(level_latest())) == 0;
+
+	return card->groups.count == 0 || is_upgraded ? level_latest() : level_previous();
 }
 
 static const struct group *hosted_at(const struct node *node, size_t n)
@@ -23,13 +25,12 @@ static const struct group *hosted_at(const struct node *node, size_t n)
 
 static unsigned own_level(const struct node *node)
 {
-	unsigned level = level_latest();
 	const struct group *group;
 
 	for (size_t n = 0; (group = hosted_at(node, n)) != NULL; n++)
-		if (group_gate(group, level) == GATE_CLOSED)
-			level = group_gate_level(group);
-	return level;
+		if (group_gate(group, level_latest()) == GATE_CLOSED)
+			return level_previous();
+	return level_latest();
 }
 
 static unsigned lower_to_peers(const struct node *node, unsigned level)
@@ -40,19 +41,14 @@ static unsigned lower_to_peers(const struct node *node, unsigned level)
 	return level;
 }
 
-unsigned node_gate_network_level(const struct node *node)
-{
-	return lower_to_peers(node, own_level(node));
-}
-
 void node_gate_review(struct node *node, msec now)
 {
 	struct card *card = announce_card(node->announce);
 	unsigned level = own_level(node);
+	uint64_t closed = level_closed_bit(level_latest());
+	uint64_t skills = level < level_latest() ? card->skills | closed : card->skills & ~closed;
 
 	node->gate_review = GATE_REVIEWED;
-	uint64_t skills = (card->skills & ~level_closed_bits(0)) | level_closed_bits(level);
-
 	if (skills != card->skills) {
 		card->skills = skills;
 		announce_changed(node->announce, now);

@@ -8,7 +8,6 @@
 
 #include "node/node.h"
 
-unsigned node_gate_network_level(const struct node *node); /* takes as long as a review */
 /* Updates our card and our groups. Takes time in proportion to the groups and the catalog. */
 void node_gate_review(struct node *node, msec now);
 /* These two call node_gate_review if the event can change its result. */

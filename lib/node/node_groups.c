@@ -33,15 +33,9 @@ static bool may_have_data(const struct card *card)
 	return card->ticket_count > 0 || (card->skills & SKILL_RELAYING) != 0;
 }
 
-/* Otherwise the entry is false or its node is refused. Such a node may never answer a dial, which would bar it. */
-static bool may_be_admitted(const struct node *node, const struct card *card)
-{
-	return !access_is_enforcing(node->options.access) || (card->skills & SKILLS_OF_CERTIFIED) == SKILLS_OF_CERTIFIED;
-}
-
 static void tell_group(struct node *node, msec now, const struct id *group, const struct card *card, bool departed)
 {
-	bool is_listed = !departed && id_set_has(&card->groups, group) && may_be_admitted(node, card);
+	bool is_listed = !departed && id_set_has(&card->groups, group);
 
 	/* A refused peer must not lower the group's capabilities. */
 	if (departed || !groups_peer_presents(node->groups, now, group, card) || !is_listed) {

@@ -37,8 +37,7 @@ static const struct card *find_member(const struct catalog *catalog, uint64_t pr
 	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
-		if (bytes_get_be64(card->peer.byte) == prefix && !id_equal(&card->peer, &catalog->self) &&
-			(card->skills & SKILL_REPORTING) != 0)
+		if (bytes_get_be64(card->peer.byte) == prefix && !id_equal(&card->peer, &catalog->self))
 			return card;
 	}
 	return NULL;

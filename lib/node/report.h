@@ -8,8 +8,8 @@
  *      A -> B  DISMISS  [4, subject, group, lost, failed, seen, epoch, retries]   later reports on the link have a RECEIPT
  *
  * Any node or client of the network may request a report. A report never includes the content of a group or stream. The link
- * stays open for the next request. Only peers with SKILL_REPORTING support the protocol. report_wire.h defines the items. POST
- * and DISMISS need SKILL_POSTS. To keep the connection to its relay alive, a node periodically sends a request without parts.
+ * stays open for the next request. report_wire.h defines the items.
+ * To keep the connection to its relay alive, a node periodically sends a request without parts.
  */
 #ifndef NODE_REPORT_H
 #define NODE_REPORT_H
@@ -28,13 +28,13 @@ enum report_part {
 	REPORT_OF_GROUPS = 2,
 	REPORT_OF_STREAMS = 4,
 	REPORT_OF_LINKS = 8,
-	REPORT_OF_BACKLOG = 16,            /* a node without SKILL_ACCOUNTING ignores it */
-	REPORT_OF_MEMBERS = 32,            /* only with REPORT_OF_GROUPS; a node without SKILL_HEALTH ignores it */
+	REPORT_OF_BACKLOG = 16,
+	REPORT_OF_MEMBERS = 32,            /* only with REPORT_OF_GROUPS */
 	REPORT_OF_HOSTS = 64,              /* MEMBER items with only a host name, also of former members; ignored likewise */
-	REPORT_OF_SEEDS = 128,             /* older versions ignore it */
+	REPORT_OF_SEEDS = 128,
 	REPORT_OF_ACCESS = 256,            /* ACCESS and REFUSALS; a version without access control ignores it */
 	REPORT_OF_SIGHTINGS = 512,         /* CERTIFIED and UNCERTIFIED; ignored likewise */
-	REPORT_OF_KNOWN_STORES = 1024,     /* older versions ignore it */
+	REPORT_OF_KNOWN_STORES = 1024,
 	REPORT_OF_ABSENT = 2048            /* likewise */
 };
 

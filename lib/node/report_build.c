@@ -14,6 +14,7 @@
 #include "node/report_internal.h"
 #include "node/version.h"
 #include "consensus/service/admit.h"
+#include "core/wire/level.h"
 
 #define MESSAGE_SIZE (64u << 10)       /* bytes of items after which a new message starts */
 
@@ -276,9 +277,9 @@ static void add_expect(struct builder *builder, const struct id *group)
 static void add_gate(struct builder *builder, const struct id *group)
 {
 	const struct group *member = groups_find(builder->node->groups, group);
-	struct report_gate gate = {*group, group_gate(member, 1), group_gate_level(member), group_gate_open_level(member)};
+	struct report_gate gate = {*group, GATE_OPEN, group_gate_level(member), group_gate_open_level(member)};
 
-	if (gate.state != GATE_UNKNOWN)
+	if (group_gate(member, level_latest()) != GATE_UNKNOWN)
 		add_item(builder, &(struct report_item){.kind = REPORT_GATE, .gate = gate});
 }
 

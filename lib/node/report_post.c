@@ -19,7 +19,7 @@ static bool is_active(const struct poster *poster)
 
 bool holders_is_server(const struct card *card)
 {
-	return (card->skills & SKILL_POSTS) != 0 && (known_is_permanent(card) || card->groups.count > 0);
+	return known_is_permanent(card) || card->groups.count > 0;
 }
 
 /* 0: the node accepts no post. The daemon of the client's own host is best, because its metrics cover that host. */

@@ -121,7 +121,7 @@ growth() {
 	[ "$(stream info -o bytes)" -lt 1000000 ]
 }
 
-@test "batches stay plain until the end of the upgrade, also those of a backup" {
+@test "batches are compressed before the end of an upgrade from 0.5" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-2.tar.gz" closed conf key
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/compressed-1.tar.gz" unnumbered.mosaik
 	use_sample_network stored
@@ -131,19 +131,10 @@ growth() {
 	eventually all_good 9
 	replica 1 --expect 1
 	eventually all_good 10
-	stream keep 10K 7d
-	run -76 backup restore unnumbered.mosaik --all
-	[[ $output == *"mosaik-stream keep orders 7d 1M"* ]]
-	has_next 0
-	stream keep 1M
 	backup restore unnumbered.mosaik --all
 	stream keep all
-	[ "$(lines 1001 11000 | growth publish)" -gt 450000 ]
-	eventually has_journal 1 11000
-	[ "$(head -qn 1 d1/*/journal/*/0* | sort -u)" = 'mosaik stream 2' ]
-	mosaik-node end-upgrade -k key
-	[ "$(lines 11001 21000 | growth publish)" -lt 50000 ]
-	has_lines 21000
+	[ "$(lines 1001 11000 | growth publish)" -lt 50000 ]
+	has_lines 11000
 }
 
 @test "the stored sample opens, and its backup is restored" {

@@ -68,14 +68,14 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 
 @test "a daemon reports its emptied tables, also after a restart" {
 	daemon
-	eventually test -s daemon/known-stores
+	eventually test -s daemon/known-stores.2
 	stop "$daemon"
-	truncate -s 0 daemon/known-stores{,.2,.spools}
+	truncate -s 0 daemon/known-stores{.2,.spools}
 	daemon
-	eventually test -s daemon/known-stores
+	eventually test -s daemon/known-stores.2
 	stop "$daemon"
 	daemon
-	reports "^lost: the node hub:.*daemon may have forgotten losses: it found 3 damaged files.* dismiss known-stores "
+	reports "^lost: the node hub:.*daemon may have forgotten losses: it found 2 damaged files.* dismiss known-stores "
 	mosaik-node dismiss known-stores
 	eventually mosaik-status
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-node end-upgrade, on the data of versions 0.4 to 0.7. tests/soak/upgrade runs an older version itself.
+# mosaik-node end-upgrade, on the data of versions 0.4 to 0.7. tests/soak/upgrade runs the previous version itself.
 # tests/run: sanitized
 load helper
 
@@ -49,13 +49,8 @@ has_content() {
 	sample
 	daemon closed
 	has_content
-	run -76 mosaik-consume --as g --ordered -c 1 r -- cat
-	[[ $output == *"mosaik node end-upgrade"* ]]
-	for use in 'get m k --revisions' 'watch m --revisions' 'del m k --if-revision 0'; do
-		# shellcheck disable=SC2086
-		run -76 mosaik-map $use
-		[[ $output == *"mosaik node end-upgrade"* ]]
-	done
+	[ "$(mosaik-consume --as g --ordered -c 1 r -- cat)" = kept ]
+	revision=$(mosaik-map get m k -o revision)
 	eventually reminds_of 9
 	run -0 mosaik-status
 	[[ $output == *"note: "*"mosaik node end-upgrade"* ]]
@@ -64,8 +59,6 @@ has_content() {
 	[ "$(grep -v ended <<<"$output")" = $'set\tfailed' ]
 	reminds_of 1
 	[ "$(states -k key)" = '1 ended 8 unchanged' ]
-	[ "$(mosaik-consume --as g --ordered -c 1 r -- cat)" = kept ]
-	revision=$(mosaik-map get m k -o revision)
 	[ -z "$(notes)" ]
 	stop "$daemon"
 	mosaik-map recover m --lan --data closed --from-survivors
@@ -164,23 +157,4 @@ has_features_of_0_6_and_waits() { # DIRECTORY
 	eventually has_voters 2
 	run -76 mosaik-node end-upgrade
 	[[ $output == *"of map 'm' is down"*"Nothing was changed"* ]]
-}
-
-@test "a backup with an ordered consumer group is restored only after the upgrade has ended" {
-	background mosaik-stream serve new --keep all --expect 1 --keep-vote --lan --data other.d 2>>replica.err
-	mosaik-produce --replicated -w "$(scaled 60)" new <<<first
-	mosaik-consume --as g --ordered -c 1 new -- true
-	mosaik-backup save saved.mosaik
-	stop "$pid"
-	sample
-	daemon closed
-	for n in 1 2; do
-		background mosaik-stream serve new --keep all --expect 2 --keep-vote --lan --data "new.$n" 2>>replica.err
-	done
-	mosaik-stream info new -w "$(scaled 30)"
-	run -124 mosaik-backup restore saved.mosaik new
-	[[ $output == *end-upgrade*"restore it again"* ]]
-	mosaik-node end-upgrade -k key
-	mosaik-backup restore saved.mosaik new
-	[ "$(mosaik-stream groups new -o order)" = total ]
 }

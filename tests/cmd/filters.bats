@@ -140,7 +140,7 @@ spool() {
 	grep -q debug d/*/filters
 }
 
-@test "a group's new kind of filter waits for end-upgrade, and so does its restore" {
+@test "a group's comparison needs no end-upgrade on the data of 0.6, and neither does its restore" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-3.tar.gz"
 	use_sample_network stored
 	export MOSAIK_TIMEOUT=$((60 * ${TEST_TIME_FACTOR:-1}))
@@ -152,13 +152,8 @@ spool() {
 	ready mosaik-bootstrap --data closed --config conf --serve 'stream s2 --keep all --lan' >/dev/null 2>>log
 	mosaik-produce --replicated -w "$(scaled 60)" r <<<"$RECORDS"
 	[ "$(mosaik-consume --from begin --to end --where 'n>10' r | numbers)" = 11 ]
-	run -76 mosaik-consume --as g --where 'n>10' r
-	[[ $output == *end-upgrade* ]]
-	run -76 mosaik-backup restore saved s --into s2 -w "$(scaled 60)"
-	[ "$(mosaik-stream info s2 -o next)" = 0 ]
-	eventually mosaik-node end-upgrade -k key
 	[ "$(mosaik-consume --as g -c 1 --where 'n>10' r | numbers)" = 11 ]
-	mosaik-backup restore saved s --into s2
+	mosaik-backup restore saved s --into s2 -w "$(scaled 60)"
 	[ "$(mosaik-consume --as g -c 1 --where 'n>1' s2 | numbers)" = 10 ]
 }
 

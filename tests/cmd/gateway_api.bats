@@ -92,7 +92,7 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 	mosaik-pqueue push q 1 a old
 	post 200 pqueue/q/claim '{"ttl":"1h"}'
 	job=$(lease_of "$reply")
-	mosaik-pqueue push q 1 a new
+	mosaik-pqueue push q 1 a new --replace
 	post 410 pqueue/q/renew "$job" '*call fail*'
 	post 404 pqueue/q/claim
 	post 410 pqueue/q/fail "$job"
@@ -124,15 +124,13 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 	post 200 pqueue/q/ack "$job"
 }
 
-@test "a chosen length waits for the end of an upgrade, and its refusal holds nothing" {
+@test "a chosen length needs no end-upgrade on the data of 0.4" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-1.tar.gz"
 	use_sample_network stored
 	ready mosaik-bootstrap -q -b "$(free_address)" --data closed --config conf >/dev/null
 	gateway g
-	post 500 pqueue/q/claim '{"wait":600,"ttl":60}' '*"older-member"*end-upgrade*"applied":"no"*'
-	post 200 pqueue/q/claim '{"wait":600}' '*"try":1,*'
-	post 500 lock/l/acquire '{"wait":600,"ttl":"1h"}' '*"older-member"*'
-	post 200 lock/l/acquire '{"wait":600}'
+	post 200 pqueue/q/claim '{"wait":600,"ttl":60}' '*"try":1,*'
+	post 200 lock/l/acquire '{"wait":600,"ttl":"1h"}'
 }
 
 has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^lock' | grep -E 'ended|unchanged'; }

@@ -45,7 +45,7 @@ content() { # KIND
 for_all() { for kind in "${kinds[@]}"; do "$@" "$kind"; done; } # COMMAND...
 has_only_kept() { [[ $(content "$1") == *kept* && $(content "$1") != *discarded* ]]; }
 has_conflict() { [ "$("mosaik-$1" status "$1" -o split)" = yes ]; }
-remembers_set() { grep -qa 'set set' "kept/$1/known-stores"; }
+remembers_set() { grep -qa 'set set' "kept/$1/known-stores.2"; }
 note_history() { "mosaik-$1" status "$1" -o lineage >"$1.history"; }
 shows_history() { [ "$("mosaik-$1" status "$1" -L --history "$(<"$1.history")" -o lineage)" = "$(<"$1.history")" ]; }
 resolve() { background "mosaik-$1" resolve "$1" --discard "$(<"$1.history")" -W "$(scaled 60)" && resolvers+=("$pid"); }

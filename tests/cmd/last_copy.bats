@@ -172,7 +172,7 @@ misses() {
 	mkdir -m 700 d
 	cp "$BATS_TEST_DIRNAME/../stores/known-stores-1" d/known-stores
 	ready mosaik-bootstrap -q --data d --serve 'set gone --lan' >/dev/null
-	eventually grep -qa gone d/known-stores
+	eventually grep -qa gone d/known-stores.2
 	stop "$pid"
 	ready mosaik-bootstrap -q --data d --serve 'map m --lan' >/dev/null
 	eventually misses "set 'gone'"
@@ -182,7 +182,7 @@ misses() {
 @test "a replica with --data remembers stores across restarts" {
 	replicas map m a -- --data a.d
 	replicas set gone b
-	eventually grep -qa gone a.d/known-stores
+	eventually grep -qa gone a.d/known-stores.2
 	stop "$pid_b"
 	stop "$pid_a"
 	replicas map m a -- --data a.d

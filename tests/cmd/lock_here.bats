@@ -260,22 +260,3 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 	ends_with "$pid_b" 0
 	[ -e second ]
 }
-
-# The first release has its files below XDG_RUNTIME_DIR, in a folder that is named by the network's id.
-@test "a locker of an earlier release that runs keeps others out" {
-	unset MOSAIK_RUNTIME_DIR
-	export XDG_RUNTIME_DIR=$PWD/login
-	network=$(mosaik-key network)
-	mkdir -m 700 login "login/mosaik" "login/mosaik/$network"
-	hold
-	MOSAIK_NETWORK=$network locker a
-	eventually says 'begin a .*'
-	theirs=$(find "login/mosaik/$network" -name 'lock.*')
-	[ -n "$theirs" ]
-	run -1 flock -n "$theirs" true
-	touch a.go
-	ends_with "$pid_a" 0
-	MOSAIK_NETWORK=$network run -75 flock "$theirs" mosaik-group -q lock l --try -- true
-	MOSAIK_NETWORK=$network run -0 mosaik-group -q lock l --try -- true
-	MOSAIK_NETWORK=$network tidy
-}

@@ -217,14 +217,9 @@ has_sample() {
 	has_sample
 }
 
-needs_end_of_upgrade() {
-	run -76 "$@"
-	[[ $output == *"mosaik node end-upgrade"* ]]
-}
-
 all_good() { [ "$(mosaik-catalog groups -o health | grep -c good)" = "$1" ]; }
 
-@test "marks and their backup wait for the end of the upgrade" {
+@test "a backup with marks needs no end-upgrade on the data of 0.5" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-2.tar.gz" closed conf key
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/marks-1.tar.gz" marks.mosaik
 	use_sample_network stored
@@ -234,13 +229,6 @@ all_good() { [ "$(mosaik-catalog groups -o health | grep -c good)" = "$1" ]; }
 	eventually all_good 9
 	replica 1 --expect 1
 	eventually all_good 10
-	needs_end_of_upgrade relay -m '{"id":1}'
-	needs_end_of_upgrade stream reset-mark outbox 1
-	needs_end_of_upgrade backup restore marks.mosaik --all
-	gateway g
-	post 500 stream/orders/append '{"as":"outbox","number_by":"id","data":"{\"id\":1}"}' '*end-upgrade*"applied":"no"*'
-	[ "$(stream info -o next,state | xargs)" = '0 open' ]
-	mosaik-node end-upgrade -k key
 	backup restore marks.mosaik --all
 	has_sample
 }

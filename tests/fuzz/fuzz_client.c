@@ -112,7 +112,6 @@ static void link_up(struct rig *rig)
 	if (rig->is_linked || rig->is_over)
 		return;
 	memset(rig->link.binding.byte, take(rig), ID_SIZE);
-	rig->link.skills = rig->link.binding.byte[0] >= 128 ? SKILL_SESSIONS : 0;
 	rig->is_linked = true;
 	client_ops.linked(rig->client, rig->now, &rig->link, &rig->out);
 }

@@ -360,7 +360,7 @@ static void ended_without(struct clients *clients, uint64_t name, const struct g
 		return;
 	}
 	if (fact->reason != ERROR_BUSY && fact->reason != ERROR_NOT_LEADER && fact->reason != ERROR_FROZEN &&
-		!(fact->reason == ERROR_OLDER_MEMBER && world->has_older))
+		!(fact->reason == ERROR_OLDER_MEMBER && release_is_mixed(world)))
 		world_fail(world, "command %" PRIu64 " ends with %s", name, error_name(fact->reason));
 	world->saw[fact->reason == ERROR_OLDER_MEMBER ? SAW_COMMAND_TOO_NEW : SAW_REFUSED]++;
 	operation->outcome = NEVER;

@@ -1,16 +1,25 @@
 /*
- * group_collections.c - simulation specific to groups that replicate a collection: rolling upgrades of older members, which
- * support neither transactions nor leases, and the expiry of entries.
+ * group_collections.c - simulation specific to groups that replicate a collection: members of the previous version, which
+ * are upgraded and downgraded, and the expiry of entries.
  */
 #include "tests/sim/group_sim.h"
 
 #include "tests/sim/lock_sim.h"
 #include "tests/sim/work/states.h"
-#include "core/wire/skill.h"
+#include "consensus/member/group_gate.h"
+#include "core/wire/level.h"
 
 #define TEMPORARY_WITHIN 20000000      /* usec in which every unrenewed lease and every entry with a TTL expires */
 
 /* ---- versions ---- */
+
+bool release_is_mixed(const struct world *world)
+{
+	for (size_t place = 0; place < world->options.places; place++)
+		if (world->options.older[place])
+			return true;
+	return false;
+}
 
 struct state world_state(struct world *world, size_t place)
 {
@@ -18,30 +27,41 @@ struct state world_state(struct world *world, size_t place)
 		return lock_state_new();
 	if (!world->workload)
 		return states_new(world->options.ballast);
-	return workload_state(world->workload, world->place[place].older ? 0 : UINT64_MAX);
+	if (!release_is_mixed(world))
+		return workload_state(world->workload, WORKLOAD_UNIFORM);
+	return workload_state(world->workload, world->place[place].older ? WORKLOAD_PREVIOUS : WORKLOAD_LATEST);
 }
 
+/* With an even seed, the group is created by the latest version, so its gate opens on use. A downgrade comes later. */
 void release_begin(struct world *world, size_t place)
 {
 	struct place *member = &world->place[place];
-	bool upgrades = member->older && member->has_lived && (rng_below(&world->releases, 3) == 0 || member->is_excluded);
+	bool is_readable = level_needed(member->needs) < level_latest();
 
-	world->saw[SAW_UPGRADE] += upgrades;
-	member->older = member->older && !upgrades;
+	if (!member->has_lived) {
+		member->older = world->options.older[place] && world->options.seed % 2 == 1;
+	} else if (member->older) {
+		member->older = rng_below(&world->releases, 3) != 0 && !member->is_excluded;
+		world->saw[SAW_UPGRADE] += !member->older;
+	} else {
+		member->older = world->options.older[place] && is_readable && !member->is_excluded;
+	}
 	member->is_excluded = false;
 }
 
-/* A member that is down may return with its old version. Clients of an older member use no new features either. */
+/* A member that is down may return with its old version. The gate of an older member never opens on use. */
 void release_tell(struct world *world)
 {
-	world->has_older = false;
-	for (size_t place = 0; place < world->options.places; place++)
-		world->has_older |= world->place[place].older;
-	for (size_t place = 0; place < world->options.places; place++)
-		for (size_t other = 0; world->place[place].group && other < world->options.places; other++)
+	for (size_t place = 0; place < world->options.places; place++) {
+		struct group *group = world->place[place].group;
+
+		for (size_t other = 0; group && other < world->options.places; other++)
 			if (world->place[other].has_lived)
-				group_peer_capabilities(world->place[place].group, world_clock(world, place),
-					&world->place[other].peer, world->place[other].older ? 0 : UINT64_MAX);
+				group_peer_capabilities(group, world_clock(world, place), &world->place[other].peer,
+					world->place[other].older ? SKILLS_OF_0_7 : UINT64_MAX);
+		if (group && !world->place[place].older)
+			group_gate_set_network_level(group, level_latest());
+	}
 }
 
 void release_upgrade_excluded(struct world *world)

@@ -174,6 +174,7 @@ void disk_accept(struct world *world, size_t place, struct persist *persist)
 	struct disk *disk = &member->disk;
 	usec from = disk->requests > 0 ? disk->request[disk->requests - 1].done_at : 0;
 
+	member->needs |= persist->needs;
 	from = from > world->now ? from : world->now;   /* a paused member learns late that one is done */
 
 	if (!world->options.durable[place])
@@ -199,7 +200,7 @@ void disk_done(struct world *world, size_t place, uint64_t token)
 	bool fails = disk->failing;
 
 	if (disk->is_stuck) {
-		group_set_disk(member->group, &(struct group_disk){.is_full = disk->is_full && !member->older});
+		group_set_disk(member->group, &(struct group_disk){.is_full = disk->is_full});
 		world_turn(world, place);
 		return;
 	}

@@ -355,7 +355,6 @@ void oracle_look(struct oracle *oracle, size_t place)
 	enter_lineage(oracle, place);
 	if (shadow->history == SIZE_MAX)
 		return;
-	oracle->history[shadow->history].had_older |= world->place[place].older;
 	concerns = follow_log(oracle, place);
 	if (world->failed)
 		return;

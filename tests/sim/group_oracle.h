@@ -61,7 +61,6 @@ struct history {
 	uint64_t forked_at;                   /* position */
 	bool is_discarded;                    /* an operator has ordered that */
 	bool is_damaged;                      /* an operator has destroyed or replaced one of its disks */
-	bool had_older;                       /* a member of an older version */
 	struct configuration configuration;   /* latest committed */
 	uint64_t configuration_index;         /* 0: none yet */
 	bool had_three;

@@ -147,15 +147,6 @@ void oracle_erases(struct oracle *oracle, size_t place)
 			archived);
 }
 
-/* An older version has no veto, so two histories with such members may merge unconditionally. */
-static bool has_older_rival(const struct oracle *oracle, const struct history *ours)
-{
-	for (size_t i = 0; i < oracle->histories && ours->had_older; i++)
-		if (&oracle->history[i] != ours && oracle->history[i].had_older)
-			return true;
-	return false;
-}
-
 /* I26 */
 static void check_veto(struct oracle *oracle, size_t place, const struct history *ours, const struct group_fact *fact)
 {
@@ -163,8 +154,7 @@ static void check_veto(struct oracle *oracle, size_t place, const struct history
 	uint64_t shared = ours->parent == other ? ours->forked_at : other->parent == ours ? other->forked_at : 0;
 	uint64_t own = last_executed(ours, fact->position);
 
-	if (oracle->world->lockers || !oracle->world->options.durable[place] || ours->is_discarded ||
-		has_older_rival(oracle, ours))
+	if (oracle->world->lockers || !oracle->world->options.durable[place] || ours->is_discarded)
 		return;
 	if (own > shared)
 		world_fail(oracle->world, "I26: member %zu gives up %" PRIu64 " commands that the other history does not have",

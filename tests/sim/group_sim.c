@@ -6,8 +6,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "consensus/member/group_gate.h"
-#include "core/wire/level.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "tests/sim/lock_sim.h"
@@ -30,7 +28,7 @@ const char *const group_event_name[SAW_EVENTS] = {
 	"command-too-new", "started-alone", "disks-replaced", "recovered", "backup-restored", "archive-failed",
 	"upgrade", "released", "expired",
 	"command-of-lock", "command-ended", "holder-expired", "holder-killed", "waiter-killed", "locker-stopped", "heard-late", "locker-gave-up", "locker-moved",
-	"locks-opened", "keepers-forgot", "visitor-left", "server-retired", "locks-recovered", "locks-paused", "older-server"};
+	"locks-opened", "keepers-forgot", "visitor-left", "server-retired", "locks-recovered", "locks-paused"};
 
 /* ---- words ---- */
 
@@ -230,7 +228,7 @@ void world_start(struct world *world, size_t place)
 		.external = world->options.external, .expect = world->options.expect, .durable = world->options.durable[place],
 		.tell_applied = !world->lockers, .tell_changes = world->lockers != NULL,
 		.arbiter = arbiter_begin(world, place),
-		.lacks = member->older ? UINT64_MAX : 0, .always_merges = world->lockers != NULL,
+		.always_merges = world->lockers != NULL,
 		.compact_entries = world->options.compact_entries,
 		.log = world->options.log ? &world->log[place] : NULL, .seed = rng_next(&world->names)};
 
@@ -239,7 +237,7 @@ void world_start(struct world *world, size_t place)
 	member->skew = (int64_t)rng_below(&world->names, 1000000000000);
 	member->life++;
 	member->has_lived = true;
-	options.wall_ahead = member->older ? 0 : WALL_START - member->skew / 1000;
+	options.wall_ahead = WALL_START - member->skew / 1000;
 	world->starters += !has_image && world->options.preference[place] != PREFER_OBSERVER;
 	member->gone = member->leaving = member->expect_halt = member->was_offered = false;
 	member->asked = member->former = 0;
@@ -260,9 +258,6 @@ void world_start(struct world *world, size_t place)
 	if (world->options.external)
 		restore_external(world, place, has_image ? member->shadow.reported : 0);
 	release_tell(world);
-	/* In the other seeds, the lock group is in an upgrade. */
-	if (world->lockers && !world->has_older && world->options.seed % 3 == 1)
-		group_gate_set_network_level(member->group, level_latest());
 	member->hello_version = group_hello_version(member->group);
 	net_began(world, place);
 	expect_each_other(world, place, true);
@@ -622,7 +617,6 @@ struct world *world_new(const struct world_options *options)
 		for (size_t n = 0; n < ID_SIZE; n++)
 			member->peer.byte[n] = (uint8_t)rng_next(&world->names);
 		member->rate = 1000000;
-		member->older = options->older[i];
 		member->gone = true;
 		world->log[i] = (struct log){.level = LOG_TRACE, .write = write_line, .context = world};
 		snprintf(world->log[i].node, sizeof(world->log[i].node), "%u", (unsigned)i % 100);

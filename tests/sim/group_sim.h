@@ -50,7 +50,7 @@ enum group_event {
 	SAW_UPGRADE, SAW_RELEASED, SAW_EXPIRED,
 	SAW_COMMAND_OF_LOCK, SAW_COMMAND_ENDED, SAW_HOLDER_EXPIRED, SAW_HOLDER_KILLED, SAW_WAITER_KILLED,
 	SAW_LOCKER_STOPPED, SAW_HEARD_LATE, SAW_LOCKER_GAVE_UP, SAW_LOCKER_MOVED, SAW_LOCKS_OPENED, SAW_KEEPERS_FORGOT,
-	SAW_VISITOR_LEFT, SAW_SERVER_RETIRED, SAW_LOCKS_RECOVERED, SAW_LOCKS_PAUSED, SAW_OLDER_SERVER, SAW_EVENTS
+	SAW_VISITOR_LEFT, SAW_SERVER_RETIRED, SAW_LOCKS_RECOVERED, SAW_LOCKS_PAUSED, SAW_EVENTS
 };
 #define SAW_LOCKS SAW_COMMAND_OF_LOCK         /* from here on those of worlds with lockers */
 #define SAW_COLLECTIONS SAW_COMMAND_TOO_NEW   /* and from here to there those that not every state has */
@@ -61,7 +61,7 @@ struct world_options {
 	size_t places;
 	enum preference preference[GROUP_PLACES_MAX];
 	bool durable[GROUP_PLACES_MAX];
-	bool older[GROUP_PLACES_MAX];         /* begins as a release that knows neither transactions nor holds; collections only */
+	bool older[GROUP_PLACES_MAX];         /* runs the previous version at times; collections only */
 	uint8_t host[GROUP_PLACES_MAX];       /* 1 to GROUP_HOSTS_MAX: members in memory on one host have an arbiter; 0: none */
 	struct group_terms terms;
 	uint8_t expect;
@@ -169,7 +169,8 @@ struct place {
 	bool leaving;
 	bool expect_halt;                     /* its disk failed */
 	bool has_lived;                       /* it has been given an incarnation */
-	bool older;                           /* still of that release */
+	bool older;                           /* runs the previous version now */
+	uint64_t needs;                       /* of all that it has asked to store; see persist.needs */
 	bool is_excluded;                     /* a member has reported that, so its next start is an upgrade */
 	bool is_full;                         /* archives cannot be written */
 	bool was_offered;                     /* a snapshot, in this life, since it last installed one */
@@ -252,7 +253,6 @@ struct world {
 	struct lockers *lockers;              /* NULL: clients ask */
 	size_t starters;                      /* incarnations given at a start to members that may begin a lineage */
 	struct workload *workload;            /* NULL: the cells of states.h */
-	bool has_older;                       /* a member is of an older release, as all have heard when somebody last began */
 	uint64_t handed_over;                 /* how often a leader told another member to take over */
 	bool joint;                           /* a member has just written a joint configuration: a moment for faults */
 	bool removing;                        /* or a leader has written a configuration without itself */
@@ -305,6 +305,7 @@ bool world_is_stale_leader(const struct world *world, size_t place);   /* a late
 struct state world_state(struct world *world, size_t place);        /* what a new life of a member replicates */
 void release_begin(struct world *world, size_t place);              /* before that: it may have been updated */
 void release_tell(struct world *world);                             /* tells all members what the others understand */
+bool release_is_mixed(const struct world *world);
 void release_upgrade_excluded(struct world *world);                 /* restarts those members with the newer version */
 void world_outlast_holds(struct world *world);                      /* for one seed in four: nobody renews, so time ends all that it can */
 

@@ -53,7 +53,7 @@ static bool answers(const struct world *world, size_t place)
 {
 	const struct place *member = &world->place[place];
 
-	return member->group && !member->older && member->paused_until <= world->now;
+	return member->group && member->paused_until <= world->now;
 }
 
 static void begin(struct trial *trial, uint64_t seed)
@@ -81,9 +81,6 @@ static void begin(struct trial *trial, uint64_t seed)
 		options.durable[i] = seed % 8 != 0;
 		options.host[i] = 1;
 	}
-	/* One member of an older version. It is reluctant, because under an older leader only the catalog reveals silence. */
-	options.older[0] = seed % 4 == 1;
-	options.preference[0] = options.older[0] ? PREFER_RELUCTANT : PREFER_NORMAL;
 	trial->world = world_new(&options);
 	for (size_t i = 0; i < options.places; i++)
 		world_start(trial->world, i);
@@ -119,9 +116,6 @@ static void inject(struct trial *trial)
 		world_wipe(world, place);
 		world_start(world, place);
 	}
-	/* Older members do not report which voters they hear. */
-	if (fault != ISOLATE && (world->place[place].older || world->place[other].older))
-		return;
 	for (size_t i = 0; i < trial->places; i++) {
 		if (fault == ISOLATE || (i == other && (fault == CUT_ONE_PATH || fault == CUT_ONE_WAY)))
 			net_cut(world, place, i, true);
@@ -255,8 +249,7 @@ static size_t remove_frozen_voter(struct trial *trial, uint64_t *seed, size_t *f
 	struct world *world;
 	size_t leader;
 
-	for (begin(trial, ++*seed); trial->places != 3 || trial->world->options.older[0] || !trial->world->options.durable[0];
-		begin(trial, ++*seed))
+	for (begin(trial, ++*seed); trial->places != 3 || !trial->world->options.durable[0]; begin(trial, ++*seed))
 		world_free(trial->world);
 	world = trial->world;
 	run_for(world, 15 * SECOND);

@@ -31,15 +31,13 @@
 
 enum { PLAIN_GROUP, MAP_WITH_TTL, FIRST_PLAIN_MAP };
 enum idle_fault { FREEZE, POWER_CUT, PARTITION, HUNG_DISK, FAULT_KINDS };
-enum { RETURNS = FAULT_KINDS, OLDER_SEEDS, COUNTERS };
+enum { RETURNS = FAULT_KINDS, COUNTERS };
 
-static const char *const counter_name[COUNTERS] = {"freezes", "power cuts", "partitions", "hung disks", "returned leaders",
-	"seeds with a member of 0.6"};
+static const char *const counter_name[COUNTERS] = {"freezes", "power cuts", "partitions", "hung disks", "returned leaders"};
 
 struct idle_world {
 	struct log_cluster cluster; /* its hosts are unused */
 	struct log_host replica[LOG_CLUSTER_MEMBERS_MAX][GROUPS];
-	size_t older; /* the place of the member of 0.6, or NOBODY */
 	const struct log_host *hung;
 	struct queue delayed; /* uint64_t: the tokens of its unfinished writes */
 	uint64_t ticket, answers;
@@ -83,10 +81,6 @@ static void start_host(struct idle_world *world, size_t place)
 	sim_start(sim, place, true);
 	struct node *node = sim->node[place].node;
 
-	if (place == world->older) {
-		announce_card(node->announce)->skills &= ~SKILL_V0_7;
-		announce_changed(node->announce, sim->now);
-	}
 	for (size_t i = 0; i < GROUPS; i++) {
 		struct log_host *replica = &world->replica[place][i];
 		struct group_options options = {
@@ -95,7 +89,6 @@ static void start_host(struct idle_world *world, size_t place)
 			.incarnation = place + 1,
 			.expect = (uint8_t)world->cluster.members,
 			.durable = true,
-			.lacks = place == world->older ? SKILL_V0_7 : 0,
 			.seed = log_cluster_draw(&world->cluster, UINT32_MAX)};
 
 		options = node_group_options(node, &options);
@@ -189,7 +182,7 @@ static void check_rest(struct idle_world *world)
 		leader[i] = leader_of(world, i, NOBODY);
 	run_for(world, CALM_TIME);
 	for (size_t i = 0; i < GROUPS; i++) {
-		bool stays = i < FIRST_PLAIN_MAP || world->older != NOBODY;
+		bool stays = i < FIRST_PLAIN_MAP;
 		size_t current = leader_of(world, i, NOBODY);
 
 		expect(world, !stays || leader[i] == NOBODY || current == leader[i], "a leader has moved that must stay");
@@ -201,7 +194,7 @@ static void check_rest(struct idle_world *world)
 
 	run_for(world, 10000);
 	/* In full, the 40 heartbeats and replies of each follower would already take more. */
-	expect(world, world->older != NOBODY || traffic->bytes[PROTOCOL_GROUPS] - sent < GROUPS * (members - 1) * 40 * ID_SIZE,
+	expect(world, traffic->bytes[PROTOCOL_GROUPS] - sent < GROUPS * (members - 1) * 40 * ID_SIZE,
 		"idle groups do not share their heartbeats");
 	for (size_t place = 0; place < members; place++) {
 		for (size_t i = 0; i < GROUPS; i++) {
@@ -303,8 +296,6 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	cluster->sim->fact = on_fact;
 	cluster->sim->observer = world;
 	world->count = count;
-	world->older = seed % 3 == 0 ? (size_t)log_cluster_draw(cluster, cluster->members) : NOBODY;
-	count[OLDER_SEEDS] += world->older != NOBODY;
 	for (size_t place = 0; place < cluster->members; place++)
 		start_host(world, place);
 	run_for(world, 7000);

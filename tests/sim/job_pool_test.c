@@ -93,7 +93,7 @@ struct pool_world {
 	uint64_t fatal_revision;   /* of job 0; it kills its worker */
 	msec due_at;               /* of job 0 in PHASE_DELAY */
 	struct rng rng;
-	msec now, leaderless_until, upgraded_at;
+	msec now, leaderless_until;
 	struct state queue;
 	uint64_t position, last_id;
 	struct queued_job job[JOBS];
@@ -177,19 +177,12 @@ static void publish(struct pool_world *world, struct bytes encoded)
 			post(world, &world->worker[i], POOL_CHANGE, encoded);
 }
 
-static uint64_t skills_of(const struct pool_world *world)
-{
-	return (world->now >= world->upgraded_at ? SKILL_JOB_STAMPS : 0) |
-		(world->now >= 2 * world->upgraded_at ? SKILL_GATE : 0);
-}
-
 /* Replaces the command by its result. Returns the version of the answer. Members have different clocks. */
 static uint64_t apply(struct pool_world *world, struct buffer *command)
 {
 	struct state_moment moment = {.position = ++world->position, .term = 1};
 	struct buffer result = {0}, changes = {0}, stamped = {0};
 	struct state_proposer member = {.wall = PQUEUE_WALL_MIN + within(world, 60000),
-		.skills = skills_of(world),
 		.now = world->now,
 		.since_rival = MSEC_NEVER};
 	enum error error = world->queue.ops->prepare(world->queue.self, &member, buffer_bytes(command), &stamped);
@@ -251,8 +244,7 @@ static void run_queue(struct pool_world *world)
 	struct buffer command = {0};
 
 	world->queue.ops->set_time(world->queue.self, world->now);
-	world->queue.ops->set_group(world->queue.self,
-		&(struct state_group){skills_of(world), PQUEUE_WALL_MIN, PQUEUE_WALL_MIN});
+	world->queue.ops->set_group(world->queue.self, &(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN});
 	while (world->queue.ops->due(world->queue.self, world->now, &command)) {
 		apply(world, &command);
 		buffer_clear(&command);
@@ -280,9 +272,6 @@ static void serve(struct pool_world *world, struct pool_message *request)
 		buffer_fini(&request->bytes);
 		request->bytes = result;
 		world->count[FETCHED]++;
-	} else if (world->now < world->upgraded_at &&
-		(world->queue.ops->needs(world->queue.self, buffer_bytes(&request->bytes)) & SKILL_JOB_STAMPS)) {
-		answer.reason = ERROR_OLDER_MEMBER;
 	} else {
 		answer.version = apply(world, &request->bytes);
 		answer.reason = has_fault(world, 30) ? ERROR_INDETERMINATE : OK;
@@ -616,7 +605,6 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	world->queue = collection_new(&shape);
 	world->workers = 2 + rng_below(&world->rng, WORKERS_MAX - 1);
 	world->count = count;
-	world->upgraded_at = within(world, FAULTS_UNTIL / 2);
 	world->is_verbose = is_verbose;
 	run_until_settled(world);
 	run_batch(world, PHASE_FATAL_JOB);

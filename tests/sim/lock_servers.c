@@ -1,7 +1,7 @@
 /*
  * lock_servers.c - see lock_sim.h.
  *
- * Each server runs locks/lock_server.h as shared/locks/lock_service.c does. A server of an older version runs only the clock.
+ * Each server runs locks/lock_server.h as shared/locks/lock_service.c does.
  */
 #include "tests/sim/lock_sim.h"
 
@@ -64,16 +64,13 @@ static void begin(struct lockers *lockers, size_t place)
 	server->is_running = true;
 	lock_server_init(&server->machine, &record);
 	server->machine.is_sure = !server->is_marked;
-	server->is_marked |= world->options.durable[place] && !world->place[place].older;
+	server->is_marked |= world->options.durable[place];
 	server->founding_at = MSEC_NEVER;
 	if (server->founding_options) {
 		lock_founding_init(&server->founding, &server->machine, world->place[place].group);
 		check_founding(lockers, place);
 	}
-	if (world->place[place].older)
-		world->saw[SAW_OLDER_SERVER]++;
-	else
-		lock_server_attach(&server->machine, world_clock(world, place), world->place[place].group);
+	lock_server_attach(&server->machine, world_clock(world, place), world->place[place].group);
 }
 
 void lock_servers_life_ended(struct lockers *lockers, size_t place)
@@ -92,30 +89,9 @@ static bool is_named(const struct lockers *lockers, size_t place)
 	const struct world *world = lockers->world;
 
 	for (size_t other = 0; other < world->options.places; other++)
-		if ((lockers->server[other].names >> place & 1) != 0 && world->place[place].side[other].up &&
-			!world->place[other].older)
+		if ((lockers->server[other].names >> place & 1) != 0 && world->place[place].side[other].up)
 			return true;
 	return false;
-}
-
-static bool lead_as_older(struct lockers *lockers, size_t place)
-{
-	struct lock_server *server = &lockers->server[place].machine;
-	struct group *group = lockers->world->place[place].group;
-	msec now = world_clock(lockers->world, place);
-	uint64_t before = server->ticket;
-	struct lock_command command;
-
-	if (!group_leads(group))
-		lock_clock_stop(&server->clock);
-	while (group_leads(group) && lock_clock_next(&server->clock, now, group_state(group), &command)) {
-		struct buffer encoded = {0};
-
-		lock_command_encode(&command, &encoded);
-		group_propose(group, now, ++server->ticket, buffer_bytes(&encoded));
-		buffer_fini(&encoded);
-	}
-	return server->ticket != before;
 }
 
 static void count_events(struct lockers *lockers, size_t place)
@@ -138,8 +114,6 @@ bool lockers_lead(struct lockers *lockers, size_t place)
 
 	if (!server->is_running)
 		begin(lockers, place);
-	if (world->place[place].older)
-		return lead_as_older(lockers, place);
 	if (is_named(lockers, place))
 		lock_server_named(&server->machine);
 	if (world_clock(world, place) >= server->founding_at) {
@@ -202,13 +176,12 @@ void lock_servers_stop(struct lockers *lockers, size_t place, bool retires)
 	struct place *member = &world->place[place];
 	bool was_permanent;
 
-	if (!member->group || member->leaving || member->paused_until > world->now || (retires && member->older))
+	if (!member->group || member->leaving || member->paused_until > world->now)
 		return;
 	was_permanent = server->machine.record.is_founder || server->machine.record.is_named;
 	if (retires)
 		lock_server_retire(&server->machine, world_clock(world, place), member->group);
-	else if (!member->older && lock_server_stop(&server->machine, world_clock(world, place), member->group) &&
-		was_permanent)
+	else if (lock_server_stop(&server->machine, world_clock(world, place), member->group) && was_permanent)
 		world_fail(world, "permanent server %zu leaves the group when it stops", place);
 	world->saw[SAW_SERVER_RETIRED] += retires;
 	if (server->machine.is_leaving)

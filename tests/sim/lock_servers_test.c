@@ -17,13 +17,12 @@
 
 static const struct id holder = {{1}}, waiter = {{2}};
 
-static struct world *open_world(bool has_older)
+static struct world *open_world(void)
 {
 	struct world_options options = {.seed = 1,
 		.places = SERVERS,
 		.expect = 1,
 		.durable = {true, true, true},
-		.older = {has_older},
 		.terms = {.timing = raft_timing_lan, .voters_cap = 5, .voters_min = 3, .copies_min = 1},
 		.latency_min = 100,
 		.latency_mean = 500,
@@ -100,9 +99,9 @@ static void acquire_lock(struct world *world, size_t place, const char *name, ui
 }
 
 /* Server 0 bootstraps, and then 1 and 2 join. */
-static struct world *open_with_visitors(bool has_older)
+static struct world *open_with_visitors(void)
 {
-	struct world *world = open_world(has_older);
+	struct world *world = open_world();
 
 	world_start(world, 0);
 	run_for(world, 7000);
@@ -122,7 +121,7 @@ static void stop(struct world *world, size_t place)
 
 static void visitors_leave_when_they_stop(void **unused)
 {
-	struct world *world = open_with_visitors(false);
+	struct world *world = open_with_visitors();
 
 	(void)unused;
 	assert_true(is_permanent(world, 0));
@@ -138,7 +137,7 @@ static void visitors_leave_when_they_stop(void **unused)
 
 static void a_named_server_stays_permanent_and_keeps_its_vote(void **unused)
 {
-	struct world *world = open_with_visitors(false);
+	struct world *world = open_with_visitors();
 
 	(void)unused;
 	world->lockers->server[2].names = 1 << 1;
@@ -157,19 +156,9 @@ static void a_named_server_stays_permanent_and_keeps_its_vote(void **unused)
 	world_free(world);
 }
 
-static void no_server_leaves_beside_an_older_version(void **unused)
-{
-	struct world *world = open_with_visitors(true);
-
-	(void)unused;
-	stop(world, 1);
-	assert_int_equal(status_of(world, 0).voters, 3);
-	world_free(world);
-}
-
 static void recovery_waits_for_the_longest_known_grace(void **unused)
 {
-	struct world *world = open_with_visitors(false);
+	struct world *world = open_with_visitors();
 	struct lock_command acquire = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = 1};
 
 	(void)unused;
@@ -194,9 +183,9 @@ static void recovery_waits_for_the_longest_known_grace(void **unused)
 }
 
 /* Servers 0 and 1 each have a history, and that of 0 has more commands. */
-static struct world *open_apart(bool has_older)
+static struct world *open_apart(void)
 {
-	struct world *world = open_world(has_older);
+	struct world *world = open_world();
 
 	net_cut(world, 0, 1, true);
 	net_cut(world, 1, 0, true);
@@ -229,7 +218,7 @@ static msec meet(struct world *world)
 
 static void a_history_pauses_before_it_admits_one_with_a_holder(void **unused)
 {
-	struct world *world = open_apart(false);
+	struct world *world = open_apart();
 
 	(void)unused;
 	acquire_lock(world, 1, "a", 3000);
@@ -256,46 +245,40 @@ static void no_command_of_a_client_overtakes_the_pause(void **unused)
 
 	(void)unused;
 	lock_command_encode(&acquire, &encoded);
-	for (int has_older = 0; has_older < 2; has_older++) {
-		struct world *world = open_apart(has_older);
+	struct world *world = open_apart();
 
-		acquire_lock(world, 1, "a", 3000);
-		net_heal(world);
-		for (uint64_t i = 0; i < 4000; i++) {
-			if (group_role(world->place[1].group).is_frozen || !is_permanent(world, 1))
-				group_propose(world->place[1].group, world_clock(world, 1), IGNORED_TICKET + i,
-					buffer_bytes(&encoded));
-			world_turn(world, 1);
-			run_for(world, 1);
-		}
-		assert_false(is_permanent(world, 1));
-		assert_int_equal(standing_of(world, 0, "a").token, 0);
-		world_free(world);
+	acquire_lock(world, 1, "a", 3000);
+	net_heal(world);
+	for (uint64_t i = 0; i < 4000; i++) {
+		if (group_role(world->place[1].group).is_frozen || !is_permanent(world, 1))
+			group_propose(world->place[1].group, world_clock(world, 1), IGNORED_TICKET + i, buffer_bytes(&encoded));
+		world_turn(world, 1);
+		run_for(world, 1);
 	}
+	assert_false(is_permanent(world, 1));
+	assert_int_equal(standing_of(world, 0, "a").token, 0);
+	world_free(world);
 	buffer_fini(&encoded);
 }
 
 static void only_a_holder_that_has_renewed_leaves_its_grace(void **unused)
 {
-	(void)unused;
-	for (int has_older = 0; has_older < 2; has_older++) {
-		struct world *world = open_with_visitors(has_older);
+	struct world *world = open_with_visitors();
 
-		acquire_lock(world, 1, "unused", LOCK_ENDLESS);
-		acquire_lock(world, 1, "renewed", LOCK_ENDLESS);
-		propose(world, 1,
-			&(struct lock_command){.verb = LOCK_RENEW, .name = bytes_of_text("renewed"), .owner = holder});
-		run_for(world, 2 * (msec)LOCK_EXPIRY);
-		assert_false(standing_of(world, 1, "unused").held || standing_of(world, 1, "renewed").held);
-		assert_int_equal(standing_of(world, 1, "unused").wait, has_older ? LOCK_ENDLESS : 0);
-		assert_int_equal(standing_of(world, 1, "renewed").wait, LOCK_ENDLESS);
-		world_free(world);
-	}
+	(void)unused;
+	acquire_lock(world, 1, "unused", LOCK_ENDLESS);
+	acquire_lock(world, 1, "renewed", LOCK_ENDLESS);
+	propose(world, 1, &(struct lock_command){.verb = LOCK_RENEW, .name = bytes_of_text("renewed"), .owner = holder});
+	run_for(world, 2 * (msec)LOCK_EXPIRY);
+	assert_false(standing_of(world, 1, "unused").held || standing_of(world, 1, "renewed").held);
+	assert_int_equal(standing_of(world, 1, "unused").wait, 0);
+	assert_int_equal(standing_of(world, 1, "renewed").wait, LOCK_ENDLESS);
+	world_free(world);
 }
 
 static void a_history_without_a_holder_causes_no_pause(void **unused)
 {
-	struct world *world = open_apart(false);
+	struct world *world = open_apart();
 
 	(void)unused;
 	(void)meet(world);
@@ -307,27 +290,23 @@ static void tokens_keep_growing_after_a_merge_without_a_pause(void **unused)
 {
 	struct lock_command acquire = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = 1};
 
-	(void)unused;
-	for (int variant = 0; variant < 3; variant++) {
-		bool has_older = variant > 0, is_released = variant < 2;
-		struct world *world = open_apart(has_older);
+	struct world *world = open_apart();
 
-		acquire_lock(world, 1, "a", 3000);
-		if (is_released)
-			propose(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = acquire.name, .owner = holder});
-		assert_int_equal(meet(world) < LOCK_CLIENT_LEASE / 2, is_released);
-		propose(world, 0, &acquire);
-		assert_true(standing_of(world, 0, "a").held);
-		assert_true(standing_of(world, 0, "a").token > TOKEN);
-		assert_false(standing_of(world, 0, "").held);
-		world_free(world);
-	}
+	(void)unused;
+	acquire_lock(world, 1, "a", 3000);
+	propose(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = acquire.name, .owner = holder});
+	assert_true(meet(world) < LOCK_CLIENT_LEASE / 2);
+	propose(world, 0, &acquire);
+	assert_true(standing_of(world, 0, "a").held);
+	assert_true(standing_of(world, 0, "a").token > TOKEN);
+	assert_false(standing_of(world, 0, "").held);
+	world_free(world);
 }
 
 static void a_history_pauses_if_its_holder_has_a_lower_token(void **unused)
 {
 	struct lock_command command = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = 1};
-	struct world *world = open_apart(false);
+	struct world *world = open_apart();
 
 	(void)unused;
 	propose(world, 0, &command);
@@ -342,21 +321,10 @@ static void a_history_pauses_if_its_holder_has_a_lower_token(void **unused)
 	world_free(world);
 }
 
-static void beside_an_older_version_the_server_waits_instead(void **unused)
-{
-	struct world *world = open_apart(true);
-
-	(void)unused;
-	acquire_lock(world, 1, "a", 3000);
-	assert_true(meet(world) > LOCK_EXPIRY + 3000);
-	assert_true(standing_of(world, 0, "a").is_open);
-	world_free(world);
-}
-
 /* Three permanent voters. */
 static struct world *open_with_named(void)
 {
-	struct world *world = open_with_visitors(false);
+	struct world *world = open_with_visitors();
 
 	world->lockers->server[0].names = 1 << 1 | 1 << 2;
 	run_for(world, 1000);
@@ -416,7 +384,7 @@ static void one_crash_at_a_time_causes_no_pause(void **unused)
 
 static void a_sole_server_does_not_pause_after_a_crash(void **unused)
 {
-	struct world *world = open_world(false);
+	struct world *world = open_world();
 
 	(void)unused;
 	world_start(world, 0);
@@ -475,7 +443,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(visitors_leave_when_they_stop),
 		cmocka_unit_test(a_named_server_stays_permanent_and_keeps_its_vote),
-		cmocka_unit_test(no_server_leaves_beside_an_older_version),
 		cmocka_unit_test(recovery_waits_for_the_longest_known_grace),
 		cmocka_unit_test(a_history_pauses_before_it_admits_one_with_a_holder),
 		cmocka_unit_test(no_command_of_a_client_overtakes_the_pause),
@@ -483,7 +450,6 @@ int main(void)
 		cmocka_unit_test(only_a_holder_that_has_renewed_leaves_its_grace),
 		cmocka_unit_test(tokens_keep_growing_after_a_merge_without_a_pause),
 		cmocka_unit_test(a_history_pauses_if_its_holder_has_a_lower_token),
-		cmocka_unit_test(beside_an_older_version_the_server_waits_instead),
 		cmocka_unit_test(clean_restarts_cause_no_pause),
 		cmocka_unit_test(one_crash_at_a_time_causes_no_pause),
 		cmocka_unit_test(a_sole_server_does_not_pause_after_a_crash),

@@ -84,16 +84,14 @@ static size_t server_count(const struct lock_swarm *swarm)
 static size_t draw_servers(struct rng *shape, struct world_options *options)
 {
 	static const uint8_t sizes[] = {1, 3, 3, 3, 3, 3, 5};
-	bool durable = group_chance(shape, 85), has_visitors = group_chance(shape, 40), is_mixed = group_chance(shape, 20);
+	bool durable = group_chance(shape, 85), has_visitors = group_chance(shape, 40);
 	size_t named = has_visitors && group_chance(shape, 40) ? 1 : sizes[rng_below(shape, sizeof sizes)];
 
 	options->places = named + (has_visitors ? 2 + rng_below(shape, 3) : 0);
 	/* Servers that do not name each other bootstrap alone. */
 	options->expect = group_chance(shape, 30) ? 1 : (uint8_t)((named - 1) / 2 + 1);
-	for (size_t i = 0; i < options->places; i++) {
+	for (size_t i = 0; i < options->places; i++)
 		options->durable[i] = durable;
-		options->older[i] = is_mixed && group_chance(shape, 50);
-	}
 	options->terms = (struct group_terms){.timing = raft_timing_lan, .voters_cap = 5, .voters_min = 3, .copies_min = 1};
 	options->latency_min = 100;
 	options->latency_mean = 200 + (usec)rng_below(shape, 10000);
@@ -125,15 +123,13 @@ static void draw_clients(struct rng *shape, struct lock_swarm *swarm)
 	swarm->lockers = swarm->world->lockers = lockers;
 }
 
-/* Returns the number of servers. The manual promises nothing for a sole server, an older version or a replaced voter. */
+/* Returns the number of servers. The manual promises nothing for a sole server or a replaced voter. */
 static size_t limit_to_covered_rollbacks(struct lock_swarm *swarm, struct world_options *options)
 {
 	options->places = options->places == 5 ? 5 : 3;
 	options->expect = (uint8_t)options->places;
-	for (size_t i = 0; i < options->places; i++) {
+	for (size_t i = 0; i < options->places; i++)
 		options->durable[i] = true;
-		options->older[i] = false;
-	}
 	swarm->on[LOCK_FAULT_WIPE] = swarm->on[LOCK_FAULT_FORGET] = false;
 	swarm->on[LOCK_FAULT_RETIRE] = swarm->on[LOCK_FAULT_RECOVER] = false;
 	return options->places;
@@ -337,8 +333,8 @@ static void recover(struct lock_swarm *swarm)
 		start_after_recovery(swarm);
 		return;
 	}
-	if (world->has_older || !world->options.durable[survivor] || !world->place[survivor].disk.has_hard ||
-		!have_one_history(swarm) || world->saw[SAW_LOCKS_RECOVERED] == RECOVERIES_MAX)
+	if (!world->options.durable[survivor] || !world->place[survivor].disk.has_hard || !have_one_history(swarm) ||
+		world->saw[SAW_LOCKS_RECOVERED] == RECOVERIES_MAX)
 		return;
 	for (size_t i = 0; i < server_count(swarm); i++) {
 		world_crash(world, i, true);
@@ -581,7 +577,6 @@ static void liveness(struct lock_swarm *swarm)
 	lockers->granted_at = healed;
 	while (!world->failed && waiting(swarm) != LOCK_NONE) {
 		run_until(swarm, world->now + 500000, UINT64_MAX);
-		release_upgrade_excluded(world);
 		if (lockers->has_paused)
 			pause = lock_clock_pause((uint64_t)msec_max(lockers->grace_max, LOCK_GRACE_DEFAULT)) * 1000;
 		if (any_job_runs(swarm))
@@ -607,7 +602,7 @@ static void departure(struct lock_swarm *swarm)
 	struct world *world = swarm->world;
 	bool retires = lockers->named >= 3 && swarm->on[LOCK_FAULT_RETIRE];
 
-	if (world->failed || world->has_older || (server_count(swarm) == lockers->named && !retires))
+	if (world->failed || (server_count(swarm) == lockers->named && !retires))
 		return;
 	run_until(swarm, world->now + SETTLED_WITHIN, UINT64_MAX);
 	for (size_t i = lockers->named; i < server_count(swarm) && !world->failed; i++)

@@ -19,10 +19,10 @@
 #define NAME "known-stores"
 #define RETRY_AFTER 5000 /* msec */
 #define GOODBYES_WITHIN 250 /* msec */
-#define LAST_WRITE_WITHIN 5000 /* msec; up to two writes of six syncs each */
+#define LAST_WRITE_WITHIN 5000 /* msec; up to two writes of four syncs each */
 
-/* The files before HOLDERS_FILE are the formats of the known stores. */
-enum { HOLDERS_FILE = KNOWN_STORES_FORMATS, FILES };
+/* SHORT_FILE is left by rekey or by an earlier version. It is read last, and removed when STORES_FILE has its entries. */
+enum { SHORT_FILE, STORES_FILE, HOLDERS_FILE, FILES };
 static const char *const names[FILES] = {NAME, NAME ".2", NAME ".spools"};
 
 /* An abandoned write outlives `file`, so the thread uses only the other fields. */
@@ -38,16 +38,18 @@ struct known_stores_write {
 static void run_write(void *self)
 {
 	struct known_stores_write *write = self;
-	char temporary[sizeof NAME + ID_SHORT_SIZE];
+	char temporary[sizeof NAME + ID_SHORT_SIZE], path[PATH_MAX];
 
 	snprintf(temporary, sizeof temporary, NAME ".%s", write->node);
-	for (size_t i = FILES; write->error == 0 && i-- > 0;)
+	for (size_t i = FILES; write->error == 0 && i-- > STORES_FILE;)
 		write->error = file_replace(write->directory,
 			&(struct file_replacement){.name = names[i],
 				.temporary = temporary,
 				.mode = 0600,
 				.is_synced = true,
 				.content = buffer_bytes(&write->content[i])});
+	if (write->error == 0 && directory_join(write->directory, names[SHORT_FILE], path) == 0 && unlink(path) != 0)
+		write->error = errno == ENOENT ? 0 : errno;
 }
 
 static void free_write(void *self)
@@ -163,8 +165,7 @@ void known_stores_file_turn(struct known_stores_file *file, msec now)
 	write = memory_new(sizeof *write);
 	*write = (struct known_stores_write){.file = file, .directory = memory_copy_text(file->directory), .changes = changes};
 	id_format_short(&node_catalog(node)->self, write->node);
-	for (unsigned i = 0; i < KNOWN_STORES_FORMATS; i++)
-		known_stores_encode(known, &file->session->common->network, i + 1, &write->content[i]);
+	known_stores_encode(known, &file->session->common->network, KNOWN_STORES_FORMATS, &write->content[STORES_FILE]);
 	holders_encode(node_holders(node), now, runtime_wall(file->session->runtime), &write->content[HOLDERS_FILE]);
 	file->retry_at = now + RETRY_AFTER;
 	file->job = async_job_start(runtime_loop(file->session->runtime), &ops, write);

@@ -1,7 +1,7 @@
 /*
  * backup_save.h - copies one store into a section of a backup, from the answers to export_items (collections/export.h).
  *
- * The member needs SKILL_SNAPSHOT_READS. A snapshot belongs to one link, so after a failover the section is abandoned, and
+ * A snapshot belongs to one link, so after a failover the section is abandoned, and
  * begins again from a new snapshot.
  */
 #ifndef BACKUP_BACKUP_SAVE_H

@@ -6,7 +6,6 @@
 #include "stores/collections/sequence.h"
 
 #define LOG_MAX (16u * MIB) /* bytes in the Raft log between two snapshots */
-#define SIZE_TOLERANCE 16 /* a stream only estimates its size after a trim, so 1/16 more is no sign of compression */
 
 static bool next_page(struct bytes *rest, struct bytes *page)
 {
@@ -26,7 +25,6 @@ static bool read_pages(struct bytes rest, const struct stream_extents *extents, 
 	struct bytes page;
 
 	saved->pages = rest;
-	saved->source_bytes = extents->bytes;
 	saved->records = (struct range){extents->first, extents->first};
 	for (struct bytes from = rest; next_page(&rest, &page); from = rest) {
 		if (!stream_page_is_valid(page) || !stream_page_decompress(page, NULL))
@@ -249,8 +247,7 @@ static void set_page_command(struct stream_restore *restore, struct bytes batche
 	struct stream_batch batch;
 
 	while (stream_batch_next(&batches, &batch)) {
-		if (restore->compresses)
-			compress_if_plain(&batch, &room);
+		compress_if_plain(&batch, &room);
 		stream_batch_encode(&batch, &page);
 	}
 	set_command(restore, (struct stream_command){STREAM_RESTORE_PAGE, .bytes = buffer_bytes(&page)});
@@ -258,28 +255,21 @@ static void set_page_command(struct stream_restore *restore, struct bytes batche
 	buffer_fini(&room);
 }
 
-struct restore_forecast backup_stream_forecast(const struct saved_stream *saved, bool compresses,
-	struct stream_retention retention, msec wall)
+struct restore_forecast backup_stream_forecast(const struct saved_stream *saved, struct stream_retention retention, msec wall)
 {
 	struct stream_extents extents = {0};
 	struct bytes rest = saved->pages, page;
 	struct stream_batch batch;
 	struct buffer room = {0};
-	bool has_grown = false;
 
 	while (next_page(&rest, &page)) {
 		while (stream_batch_next(&page, &batch)) {
-			if (compresses)
-				compress_if_plain(&batch, &room);
-			else if (compression_is_used(batch.records))
-				has_grown |= stream_batch_decompress(&batch, &room);
+			compress_if_plain(&batch, &room);
 			stream_extents_append(&extents, &batch, retention);
 		}
 	}
-	has_grown |= extents.bytes - extents.bytes / SIZE_TOLERANCE > saved->source_bytes;
 	struct restore_forecast forecast = {.bytes = extents.bytes,
-		.deleted = stream_extents_retained(&extents, retention, wall),
-		.outgrows = !compresses && has_grown && extents.bytes > retention.bytes};
+		.deleted = stream_extents_retained(&extents, retention, wall)};
 
 	buffer_fini(&room);
 	stream_extents_fini(&extents);

@@ -18,7 +18,6 @@
 struct saved_stream {
 	struct bytes items, pages; /* parts of the content */
 	struct range records;
-	uint64_t source_bytes; /* that the saved stream stored; 0.5 saved compressed records in their plain form */
 };
 
 /* Checks every item and record. The caller frees *state. ERROR_MALFORMED. */
@@ -62,7 +61,6 @@ struct stream_restore {
 	struct saved_stream unsent;
 	struct bytes page; /* the unsent part of the present one */
 	struct id backup;
-	bool compresses; /* the caller sets it if the target stores compressed batches */
 };
 
 /* The free bytes that a replica needs for a section of this size. used: includes its reserve and an earlier attempt. */
@@ -71,12 +69,10 @@ uint64_t backup_stream_restore_space(uint64_t size, uint64_t reserve, uint64_t u
 struct restore_forecast {
 	uint64_t bytes; /* that the target will store, as its retention counts them */
 	uint64_t deleted; /* records that the retention will delete at once */
-	bool outgrows; /* the records were compressed, and exceed the retention in a target that stores them plain */
 };
 
 /* Reads every record. compresses: as in struct stream_restore. wall: msec since 1970. */
-struct restore_forecast backup_stream_forecast(const struct saved_stream *saved, bool compresses,
-	struct stream_retention retention, msec wall);
+struct restore_forecast backup_stream_forecast(const struct saved_stream *saved, struct stream_retention retention, msec wall);
 /* saved: borrowed. backup: identifies it, so that a second attempt continues where the first one stopped. */
 void backup_stream_restore_init(struct stream_restore *restore, const struct saved_stream *saved, const struct id *backup);
 void backup_stream_restore_fini(struct stream_restore *restore);

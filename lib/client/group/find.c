@@ -192,8 +192,7 @@ size_t find_older_members(const struct catalog *catalog, const struct id *group,
 		const struct card *card = &one->entry->card;
 		char id[ID_SHORT_SIZE];
 
-		if (!id_set_has(&card->groups, group) || level_supported(card->skills) == level_latest() ||
-			count++ >= OLDER_NAMED)
+		if (!id_set_has(&card->groups, group) || level_is_upgraded(card->skills) || count++ >= OLDER_NAMED)
 			continue;
 		id_format_short(&card->peer, id);
 		size += (size_t)snprintf(out + size, FIND_OLDER_SIZE - size, "%s%.*s (%s)", size > 0 ? ", " : "",

@@ -120,8 +120,7 @@ void survey_dismiss(struct survey *survey, const struct id *peer, const struct r
 {
 	const struct surveyed_peer *known = id_table_get(&survey->peers, peer);
 
-	if (known && known->link != 0 && known->report.answer != SURVEY_SILENT &&
-		(catalog_skills(node_catalog(survey->node), peer) & SKILL_POSTS) != 0)
+	if (known && known->link != 0 && known->report.answer != SURVEY_SILENT)
 		node_report_dismiss(survey->node, known->link, dismissal);
 }
 

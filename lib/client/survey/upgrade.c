@@ -7,23 +7,20 @@
 
 bool upgrade_is_older(const struct card *card)
 {
-	return card->groups.count > 0 && level_supported(card->skills) < level_latest();
+	return card->groups.count > 0 && !level_is_upgraded(card->skills);
 }
 
 bool upgrade_is_pending(const struct catalog *catalog)
 {
 	CATALOG_EACH (peer, catalog)
-		if (upgrade_is_older(&peer->entry->card) || (peer->entry->card.skills & level_closed_bits(0)) != 0)
+		if (upgrade_is_older(&peer->entry->card) || (peer->entry->card.skills & level_closed_bit(level_latest())) != 0)
 			return true;
 	return false;
 }
 
 bool upgrade_excludes(const struct report_gate *gate, uint64_t skills)
 {
-	unsigned level = level_supported(skills);
-
-	/* Version 0.5 reports no open_level. This version cannot tell whether a node supports a later level than its own. */
-	return level == 0 || (level < gate->open_level && level < level_latest());
+	return gate->open_level >= level_latest() && !level_is_upgraded(skills);
 }
 
 const struct group_member *upgrade_unseen_voter(const struct client_status *status)
@@ -44,7 +41,7 @@ size_t upgrade_count_waiting(const struct overview *overview)
 		for (size_t n = 0; n < store->replicas.count; n++) {
 			const struct overview_replica *replica = store->replicas.slot[n].value;
 
-			if (level_supported(replica->node->skills) < level_latest())
+			if (!level_is_upgraded(replica->node->skills))
 				return 0;
 		}
 		closed += store->source->gate.state != GATE_UNKNOWN && store->source->gate.level < level_latest();

@@ -11,7 +11,7 @@
 bool upgrade_is_older(const struct card *card);
 /* Whether any listed node is older in that sense, or has a group whose gate is closed. */
 bool upgrade_is_pending(const struct catalog *catalog);
-/* Whether a group with an open gate sends no data to a node with these capabilities. */
+/* Whether a group sends no data to a node with these capabilities. */
 bool upgrade_excludes(const struct report_gate *gate, uint64_t skills);
 /* Returns a voter whose version is unknown because it is down, or NULL. status: the leader's. Borrowed from it. */
 const struct group_member *upgrade_unseen_voter(const struct client_status *status);

@@ -57,15 +57,10 @@ static bool is_confirmed(const struct rival *rival, msec now)
 	return rival->profile.confirmed && now < rival->profile_at + LINEAGE_STATEMENT_TTL;
 }
 
-static bool is_modern(const struct rival *rival, msec now)
-{
-	return now < rival->modern_until;
-}
-
-static bool replaces(const struct rival *rival, msec now, const struct profile *other, unsigned source)
+static bool replaces(const struct rival *rival, msec now, const struct profile *other)
 {
 	if (other->confirmed)
-		return (source & LINEAGE_ESTIMATED) == 0 || !is_modern(rival, now);
+		return true;
 	if (is_confirmed(rival, now))
 		return false;
 	return other->position >= rival->profile.position || now >= rival->profile_at + LONGEST_TTL;
@@ -96,15 +91,13 @@ struct rival *lineage_heard(struct lineage *lineage, msec now, const struct prof
 
 	if (rival == NULL)
 		return NULL;
-	if (replaces(rival, now, other, source)) {
+	if (replaces(rival, now, other)) {
 		rival->profile = *other;
 		rival->profile_at = now;
 	}
 	rival->heard_until = now + LINEAGE_STATEMENT_TTL;
 	if ((source & LINEAGE_RELAYED) == 0)
 		rival->reachable_until = rival->heard_until;
-	if (other->confirmed && (source & LINEAGE_ESTIMATED) == 0)
-		rival->modern_until = rival->heard_until;
 	if (other->index > rival->index_seen)
 		rival->index_seen = other->index;
 	rival->was_led = rival->was_led || other->has_leader;
@@ -234,19 +227,11 @@ static const struct rival *strongest_allowed(const struct lineage *lineage, msec
 	return best;
 }
 
-/* An older leader cannot confirm that it is not frozen. But it gives way only to a stronger history, and only if we let it. */
-static bool will_stay(const struct rival *rival, msec now, const struct profile *ours)
-{
-	if (is_modern(rival, now))
-		return !rival->profile.frozen;
-	return profile_is_weaker(ours, &rival->profile) || !profile_may_give_way(&rival->profile, ours);
-}
-
 static bool is_answered(const struct lineage *lineage, const struct rival *rival, msec now)
 {
 	if (rival == NULL || !is_confirmed(rival, now))
 		return false;
-	return is_modern(rival, now) ? rival->profile.echo >= lineage->frozen_index : rival->profile_at > lineage->frozen_at;
+	return lineage->always_merges ? rival->profile_at > lineage->frozen_at : rival->profile.echo >= lineage->frozen_index;
 }
 
 static enum lineage_step when_frozen(struct lineage *lineage, msec now, const struct lineage_self *ours, struct surrender *to)
@@ -260,7 +245,7 @@ static enum lineage_step when_frozen(struct lineage *lineage, msec now, const st
 	if (!is_answered(lineage, rival, now))
 		return now >= lineage->frozen_at + LINEAGE_STATEMENT_TTL ? LINEAGE_THAW : LINEAGE_STAY;
 	*to = (struct surrender){rival->profile.lineage, rival->profile.position};
-	if (lineage_is_discarding(lineage, now) && will_stay(rival, now, &ours->profile)) {
+	if (lineage_is_discarding(lineage, now) && !rival->profile.frozen) {
 		to->position = UINT64_MAX;
 		return LINEAGE_DISSOLVE;
 	}
@@ -277,7 +262,7 @@ enum lineage_step lineage_next(struct lineage *lineage, msec now, const struct l
 		return when_frozen(lineage, now, ours, to);
 	lineage->frozen_at = MSEC_NEVER;
 	rival = lineage_successor(lineage, now);
-	if (rival == NULL || !will_stay(rival, now, &ours->profile))
+	if (rival == NULL)
 		rival = strongest_allowed(lineage, now, ours);
 	if (rival == NULL)
 		return LINEAGE_STAY;

@@ -20,7 +20,7 @@
  * that it is not frozen, in a read that started after our FREEZE was committed (profile.echo). Of two histories that are
  * both frozen, the one that froze later cannot get that confirmation.
  *
- * Older versions, and groups that always merge, send a bare STATEMENT of their strength instead of a profile.
+ * Groups that always merge send a bare STATEMENT of their strength instead of a profile.
  */
 #ifndef GROUPS_LINEAGE_H
 #define GROUPS_LINEAGE_H
@@ -52,7 +52,6 @@ struct rival {
 	msec profile_at;
 	msec heard_until;
 	msec reachable_until;            /* one of its members sent to us directly */
-	msec modern_until;               /* its leader confirmed a full profile, so statements are ignored */
 	uint64_t index_seen;             /* the highest profile.index */
 	uint64_t index_asked;            /* index_seen when our latest read started */
 	msec ending_until;               /* one of its members could not write its archive */
@@ -80,11 +79,8 @@ void lineage_init(struct lineage *lineage, bool always_merges);
 /* We are in another history now: forgets the rivals and the operator's order. */
 void lineage_restart(struct lineage *lineage);
 
-enum lineage_source {
-	LINEAGE_RELAYED = 1,             /* it came through a member of our own history */
-	LINEAGE_ESTIMATED = 2            /* it was put together from a STATEMENT or from hellos */
-};
-/* Records a profile of another history. source: enum lineage_source, added up. Returns NULL if there are too many rivals. */
+#define LINEAGE_RELAYED 1u               /* a profile came through a member of our own history */
+/* Records a profile of another history. source: LINEAGE_RELAYED or 0. Returns NULL if there are too many rivals. */
 struct rival *lineage_heard(struct lineage *lineage, msec now, const struct profile *other, unsigned source);
 const struct rival *lineage_rival(const struct lineage *lineage, const struct id *which);   /* NULL: not known */
 void lineage_forget(struct lineage *lineage, const struct id *which);

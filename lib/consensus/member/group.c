@@ -8,7 +8,8 @@
 #include "core/base/memory.h"
 #include "consensus/state/log_origins.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
+#include "consensus/member/group_gate.h"
+#include "core/wire/level.h"
 
 #include <string.h>
 
@@ -89,7 +90,7 @@ static struct group *group_alone(const struct group_options *options, msec now)
 	group->arbiter = options->arbiter ? options->arbiter->place : 0;
 	rng_init(&group->rng, options->seed);
 	replica_init(&group->replica, &options->state);
-	lineage_init(&group->lineage, options->always_merges || (options->lacks & SKILL_HISTORIES) != 0);
+	lineage_init(&group->lineage, options->always_merges);
 	handle_init(&group->handle, log_origins_nonce(&options->peer, rng_next(&group->rng)),
 		2 * options->terms.timing.election_timeout);
 	group_forward_init(group);
@@ -121,6 +122,7 @@ enum error group_new(const struct group_options *options, const struct image *im
 	}
 	ASSERT(group->self.incarnation != 0);
 	group_raft_start(group, remembers && !id_is_zero(&image->hard.lineage) ? image : NULL);
+	group_gate_set_network_level(group, level_previous());
 	group_require_content(group);
 	for (size_t i = 0; remembers && i < image->count; i++) {
 		group_require_entry(group, image->entry[i].head.kind, blob_bytes(image->entry[i].payload));

@@ -61,7 +61,6 @@ struct group_options {
 	bool observers_read;
 	bool always_merges;              /* of two histories the weaker one gives way, whatever it holds, and is not archived */
 	msec wall_ahead;                 /* wall clock minus `now`, for new histories and state_proposer; 0: not known */
-	uint64_t lacks;                  /* skill.h: behave like a version without these; for tests of mixed versions */
 	uint32_t compact_entries;        /* of the log, from one compaction to the next; 0: GROUP_COMPACT_ENTRIES */
 	const struct arbiter *arbiter;   /* borrowed; only for members without storage; NULL: none */
 	const struct log *log;           /* borrowed; NULL: silent */
@@ -105,7 +104,7 @@ void group_peer_up(struct group *group, msec now, const struct id *peer, const s
 void group_peer_down(struct group *group, msec now, const struct id *peer, bool closed);
 /*
  * Records the capabilities (wire/skill.h) of a peer. A peer that lacks one which our log or state needs receives no entries
- * and no snapshot, and neither does a peer whose capabilities have not been recorded yet.
+ * and no snapshot. Until they are recorded, a peer has those of the previous release.
  */
 void group_peer_capabilities(struct group *group, msec now, const struct id *peer, uint64_t skills);
 /* Records the host name of a peer, or our own, for group_member_at. host: at most ENTRY_HOST_MAX bytes, copied; NULL: none. */
@@ -196,7 +195,7 @@ size_t group_histories(const struct group *group, struct profile out[GROUP_HISTO
 /*
  * Passes on an operator's order that one of these histories gives way. The order lapses after 5 s, so it has to be repeated
  * until the history is gone. ERROR_STREAM_NOT_FOUND: that history is in no conflict. ERROR_NOT_LEADER: no other history has a
- * leader. ERROR_OLDER_MEMBER: one of its members runs an older version.
+ * leader.
  */
 MUST_CHECK enum error group_discard(struct group *group, msec now, const struct id *lineage);
 bool group_is_archiving(const struct group *group);      /* since GROUP_ARCHIVE; the next four need that */

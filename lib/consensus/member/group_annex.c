@@ -56,11 +56,6 @@ void group_annex_send_status(struct group *group, const struct id *peer, struct 
 		group_send_periodic(group, peer, TOPIC_ANNEX, wrap(group, message));
 }
 
-bool group_annex_peer_has(const struct group *group, const struct id *peer, uint64_t skills)
-{
-	return group_peer_has(group, peer, skills);
-}
-
 struct annex_view group_annex_view(const struct group *group)
 {
 	const struct replica *replica = &group->replica;

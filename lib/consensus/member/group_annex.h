@@ -51,7 +51,6 @@ void group_annex_set_status(struct group *group, msec now, const struct annex_st
 void group_annex_send(struct group *group, const struct id *peer, enum raft_lane lane, struct bytes message);
 /* The same for a short message that is sent regularly, changes little, and supersedes the earlier ones. */
 void group_annex_send_status(struct group *group, const struct id *peer, struct bytes message);
-bool group_annex_peer_has(const struct group *group, const struct id *peer, uint64_t skills); /* false if that is unknown */
 
 struct annex_view {
 	struct member self;

@@ -11,7 +11,6 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
 
 /* The audit of one term. An index of 0 means "not yet". */
 struct term_audit {
@@ -30,7 +29,6 @@ struct term_audit {
 
 struct group_audit {
 	struct blob *remedy;
-	msec harmless_after;
 	bool is_sure;
 	uint32_t life; /* of the group at the last turn, as is the next */
 	uint64_t discards;
@@ -40,11 +38,6 @@ struct group_audit {
 static bool is_current(const struct group *group)
 {
 	return group->audit->life == group->life && group->audit->current.term == raft_term(group->raft);
-}
-
-static bool is_older(const struct group *group, const struct id *peer)
-{
-	return id_table_get(&group->capabilities, peer) && !group_peer_has(group, peer, SKILL_V0_6);
 }
 
 /* ---- the leader ---- */
@@ -63,8 +56,7 @@ static bool confirms(const struct group *group, const struct member *voter)
 
 	if (member_equal(voter, &group->self))
 		return group->audit->is_sure;
-	return raft_match_of(group->raft, voter) >= current->first_index &&
-		(has_reported_sure(current, voter) || is_older(group, &voter->peer));
+	return raft_match_of(group->raft, voter) >= current->first_index && has_reported_sure(current, voter);
 }
 
 static bool is_confirmed_by(const struct group *group, const struct voters *voters)
@@ -119,8 +111,6 @@ static bool lead(struct group *group)
 		return raft_commit(group->raft) >= current->remedy_index;
 	if (is_confirmed_by(group, &current->electors.incoming) && is_confirmed_by(group, &current->electors.outgoing))
 		return true;
-	if (!group_accepts(group, blob_bytes(group->audit->remedy)))
-		return group->now >= current->remedy_at + group->audit->harmless_after;
 	if (group->now >= current->remedy_at && may_append_remedy(group))
 		append_remedy(group);
 	return false;
@@ -145,14 +135,13 @@ static void on_report(struct group *group, const struct member *from, bool is_su
 
 /* ---- a follower ---- */
 
-/* Returns whether the term is cleared now. */
-static bool follow(struct group *group)
+static void follow(struct group *group)
 {
 	struct term_audit *current = &group->audit->current;
 
 	if (id_is_zero(&group->leader) || !raft_fork_is_prefix_of_leader(group->raft))
-		return false;
-	if (group->now >= current->report_at && group_peer_has(group, &group->leader, SKILL_V0_6)) {
+		return;
+	if (group->now >= current->report_at) {
 		current->report_at = group->now + group->options.terms.timing.heartbeat;
 		group_say(group, &group->leader, LANE_CONTROL,
 			&(struct group_message){.kind = MESSAGE_AUDIT,
@@ -160,7 +149,6 @@ static bool follow(struct group *group)
 				.what = group->audit->is_sure,
 				.number = current->term});
 	}
-	return is_older(group, &group->leader);
 }
 
 /* ---- for the group layer ---- */
@@ -181,7 +169,9 @@ bool group_audit_turn(struct group *group)
 		audit->is_sure = false;
 	audit->life = group->life;
 	audit->discards = raft_fork_discards(group->raft);
-	if (current->cleared_index == 0 && (leads ? lead(group) : follow(group)))
+	if (current->cleared_index == 0 && !leads)
+		follow(group);
+	else if (current->cleared_index == 0 && lead(group))
 		current->cleared_index = last;
 	if (current->cleared_index != 0 && raft_fork_stored_match(group->raft) >= current->cleared_index)
 		audit->is_sure = true;
@@ -214,9 +204,7 @@ void group_audit_enable(struct group *group, const struct group_audit_options *o
 {
 	ASSERT(!group->audit && options->remedy.size > 0);
 	group->audit = memory_new(sizeof *group->audit);
-	*group->audit = (struct group_audit){.remedy = blob_copy(options->remedy),
-		.harmless_after = options->harmless_after,
-		.is_sure = options->is_sure};
+	*group->audit = (struct group_audit){.remedy = blob_copy(options->remedy), .is_sure = options->is_sure};
 	group->dirty = true;
 }
 

@@ -10,8 +10,7 @@
  *      leader has all that it ever acknowledged, and each committed entry was acknowledged by one of them.
  *   2. After GROUP_AUDIT_ELECTIONS election timeouts, the leader commits the owner's *remedy*, which makes a loss harmless.
  *
- * A member is sure again once it has stored the log of a cleared term. A sole voter always clears its term. A version without
- * audits counts as sure, and its terms as cleared.
+ * A member is sure again once it has stored the log of a cleared term. A sole voter always clears its term.
  */
 #ifndef GROUPS_GROUP_AUDIT_H
 #define GROUPS_GROUP_AUDIT_H
@@ -22,8 +21,7 @@
 
 struct group_audit_options {
 	bool is_sure; /* the store is new, or its last owner stopped cleanly while it was sure */
-	struct bytes remedy; /* a command; copied */
-	msec harmless_after; /* if older members prevent the remedy, the leader waits this much longer instead */
+	struct bytes remedy; /* a command that the previous release knows; copied */
 };
 
 /* Call it once, before the group receives a message. Either all members of a group enable audits, or none. */

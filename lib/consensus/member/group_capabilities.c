@@ -9,18 +9,13 @@
  *      entry, and it is not offered a snapshot.
  *
  * Rule 2 alone gives safety. Each member enforces it for its own log and state, so it needs no agreement.
+ * Every peer has the capabilities of the previous release, even if its card has not arrived.
  */
 #include "consensus/member/group_internal.h"
 
 #include "core/base/memory.h"
-#include "consensus/member/incarnation.h"
 #include "core/wire/level.h"
 
-/*
- * Assumed of a voter that has not been seen since this process started. Without the assumption, a restart while one voter
- * is down would disable commands that have been in use for several versions.
- */
-#define ASSUMED (SKILL_TRANSACTIONS | SKILL_HOLDING)
 #define SPARE_RECORDS 64 /* records of former peers that are kept before the table is pruned */
 
 static uint64_t recorded(const struct group *group, const struct id *peer, uint64_t otherwise)
@@ -44,6 +39,7 @@ void group_peer_capabilities(struct group *group, msec now, const struct id *pee
 {
 	uint64_t *record = id_table_get(&group->capabilities, peer);
 
+	skills |= SKILLS_OF_0_7;
 	if (id_equal(peer, &group->self.peer) || (record != NULL && *record == skills))
 		return;
 	if (record == NULL) {
@@ -66,8 +62,7 @@ static uint64_t shared_by(const struct group *group, const struct voters *voters
 
 	for (size_t i = 0; i < voters->count; i++)
 		if (!id_equal(&voters->member[i].peer, &group->self.peer))
-			skills &= recorded(group, &voters->member[i].peer,
-				incarnation_is_tagged(voters->member[i].incarnation) ? INCARNATION_SKILLS : ASSUMED);
+			skills &= recorded(group, &voters->member[i].peer, SKILLS_OF_0_7);
 	return skills;
 }
 
@@ -79,12 +74,12 @@ uint64_t group_capabilities(const struct group *group)
 	for (size_t i = 0; i < group->peers.count; i++)
 		skills &= recorded(group, &group->peers.slot[i].key, UINT64_MAX);
 	skills &= group_gate_admits(group);
-	return (skills | group->required) & ~group->options.lacks;
+	return skills | group->required;
 }
 
 bool group_peer_has(const struct group *group, const struct id *peer, uint64_t skills)
 {
-	return (skills & ~recorded(group, peer, 0)) == 0;
+	return (skills & ~recorded(group, peer, SKILLS_OF_0_7)) == 0;
 }
 
 bool group_excludes(const struct group *group, const struct id *peer)
@@ -123,13 +118,13 @@ static uint64_t entry_needs(const struct group *group, enum entry_kind kind, str
 
 void group_require(struct group *group, uint64_t skills)
 {
-	skills |= level_markers(level_needed(skills));
-	skills &= ~group->options.lacks;
-	if ((skills & ~group->required) == 0)
+	unsigned level = level_needed(skills);
+
+	if (level <= level_needed(group->required))
 		return;
-	if (level_needed(skills) > level_needed(group->required))
+	if (level == level_latest())
 		group_tell(group, GROUP_GATE_OPENED);
-	group->required |= skills;
+	group->required = level_markers(level);
 	group_peers_to_raft(group);
 }
 
@@ -140,17 +135,13 @@ void group_require_entry(struct group *group, enum entry_kind kind, struct bytes
 
 void group_require_content(struct group *group)
 {
-	const struct state *state = &group->replica.state;
-
-	if (state->ops->content_needs != NULL)
-		group_require(group, state->ops->content_needs(state->self));
 	group_require(group, level_markers(group->replica.level));
 }
 
 /* A command may have been accepted before this member knew the others, so rule 1 is checked again when it is sent. */
 static uint64_t sendable(const struct group *group)
 {
-	uint64_t of_leader = group_is_operational(group) ? UINT64_MAX : recorded(group, &group->leader, ASSUMED);
+	uint64_t of_leader = group_is_operational(group) ? UINT64_MAX : recorded(group, &group->leader, SKILLS_OF_0_7);
 
 	return (group->required | group_capabilities(group)) & of_leader;
 }

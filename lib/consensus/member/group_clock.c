@@ -6,8 +6,6 @@
  */
 #include "consensus/member/group_internal.h"
 
-#include "core/wire/skill.h"
-
 #define WALL_MAX (UINT64_C(1) << 53)
 
 static struct state_group bounds_of(const struct group *group)
@@ -44,7 +42,6 @@ void group_clock_update(const struct group *group)
 	if (state->ops->set_group == NULL)
 		return;
 	view = bounds_of(group);
-	view.skills = group_capabilities(group);
 	group_set_time(group);
 	state->ops->set_group(state->self, &view);
 }
@@ -61,7 +58,7 @@ static msec ahead_of(const struct group *group, uint64_t wall)
 
 void group_clock_send(struct group *group, const struct id *peer)
 {
-	if (group->replica.state.ops->set_group == NULL || !group_peer_has(group, peer, SKILL_GATE))
+	if (group->replica.state.ops->set_group == NULL)
 		return;
 	group_send_periodic(group, peer, TOPIC_CLOCK,
 		group_wire_encode(&(struct group_message){.kind = MESSAGE_CLOCK,

@@ -10,7 +10,6 @@
 #include "consensus/member/group_fork.h"
 #include "consensus/lineage/lineage_id.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
 
 static bool is_in(const struct group_peer *peer, const struct id *lineage)
 {
@@ -28,11 +27,6 @@ static bool sees_other_history(const struct group *group)
 		if (is_foreign(group, peer_at(group, i)))
 			return true;
 	return false;
-}
-
-static bool accepts_profiles(const struct group *group, const struct id *peer)
-{
-	return !group->lineage.always_merges && group_peer_has(group, peer, SKILL_HISTORIES);
 }
 
 /* ---- profiles ---- */
@@ -118,7 +112,7 @@ static void hash_log_if_forked(struct group *group, const struct id *other)
 	group->hashed_chain = last->head.chain;
 }
 
-/* An older version sends no profile, so the hellos of its members stand in for one. */
+/* A STATEMENT has no profile, so the hellos of the history's members stand in for one. */
 static struct profile estimate(const struct group *group, const struct id *lineage)
 {
 	struct profile profile = {.lineage = *lineage};
@@ -154,26 +148,13 @@ static void send_profile(struct group *group, const struct id *peer, const struc
 	buffer_fini(&encoded);
 }
 
-/* An older member gives way on a STATEMENT without any veto, so we apply the veto for it. If its history may give way only
- * because it is empty, we state the lowest position that beats an empty history. It then stays if it has since gained a
- * command. */
-static void send_statement(struct group *group, const struct group_peer *peer, const struct profile *ours)
+static void send_statement(struct group *group, const struct id *peer, const struct profile *of, bool is_relayed)
 {
-	struct group_message message = {.kind = MESSAGE_STATEMENT, .lineage = ours->lineage, .index = ours->position};
-	const struct rival *rival = lineage_rival(&group->lineage, &peer->hello.lineage);
-	struct profile theirs;
-
-	if (!group->lineage.always_merges) {
-		if (rival == NULL || ours->frozen || lineage_is_discarding(&group->lineage, group->now))
-			return;
-		theirs = rival->profile;
-		if (theirs.on_disk || theirs.voters > ours->voters) {
-			if (!theirs.confirmed || theirs.position > 0)
-				return;
-			message.index = ours->position > 0 && id_compare(&ours->lineage, &theirs.lineage) < 0;
-		}
-	}
-	group_say(group, &peer->id, LANE_CONTROL, &message);
+	group_say(group, peer, LANE_CONTROL,
+		&(struct group_message){.kind = MESSAGE_STATEMENT,
+			.lineage = of->lineage,
+			.index = of->position,
+			.number = is_relayed});
 }
 
 void group_meeting_confirmed(struct group *group)
@@ -189,10 +170,10 @@ void group_meeting_confirmed(struct group *group)
 		if (!is_foreign(group, peer))
 			continue;
 		ours.echo = rival != NULL ? rival->index_asked : 0;
-		if (accepts_profiles(group, &peer->id))
-			send_profile(group, &peer->id, &ours, false);
+		if (group->lineage.always_merges)
+			send_statement(group, &peer->id, &ours, false);
 		else
-			send_statement(group, peer, &ours);
+			send_profile(group, &peer->id, &ours, false);
 	}
 }
 
@@ -210,20 +191,11 @@ static bool confirm_ours(struct group *group)
 
 static void send_unconfirmed(struct group *group)
 {
-	struct profile ours = logged_profile(group), theirs;
+	struct profile ours = logged_profile(group);
 
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = peer_at(group, i);
-
-		if (!is_foreign(group, peer))
-			continue;
-		if (accepts_profiles(group, &peer->id)) {
-			send_profile(group, &peer->id, &ours, false);
-		} else {
-			theirs = estimate(group, &peer->hello.lineage);
-			(void)lineage_heard(&group->lineage, group->now, &theirs, LINEAGE_ESTIMATED);
-		}
-	}
+	for (size_t i = 0; i < group->peers.count; i++)
+		if (is_foreign(group, peer_at(group, i)))
+			send_profile(group, &peer_at(group, i)->id, &ours, false);
 }
 
 /* ---- conflicts ---- */
@@ -378,9 +350,6 @@ static enum error check_discard(const struct group *group, const struct id *line
 		return ERROR_STALE; /* its members fell silent before they left it */
 	if (!is_known || count == 1)
 		return ERROR_STREAM_NOT_FOUND;
-	for (size_t i = 0; i < group->peers.count; i++)
-		if (is_in(peer_at(group, i), lineage) && !accepts_profiles(group, &peer_at(group, i)->id))
-			return ERROR_OLDER_MEMBER; /* it would not archive its history completely */
 	return has_successor ? OK : ERROR_NOT_LEADER;
 }
 
@@ -452,14 +421,10 @@ static void relay(struct group *group, const struct profile *other, unsigned sou
 {
 	if ((source & LINEAGE_RELAYED) != 0 || !group->online || group->leads)
 		return;
-	if ((source & LINEAGE_ESTIMATED) == 0 && accepts_profiles(group, &group->leader))
+	if (group->lineage.always_merges)
+		send_statement(group, &group->leader, other, true);
+	else
 		send_profile(group, &group->leader, other, true);
-	else if ((source & LINEAGE_ESTIMATED) != 0 && (group->lineage.always_merges || accepts_profiles(group, &group->leader)))
-		group_say(group, &group->leader, LANE_CONTROL,
-			&(struct group_message){.kind = MESSAGE_STATEMENT,
-				.lineage = other->lineage,
-				.index = other->position,
-				.number = 1});
 }
 
 static void on_profile(struct group *group, const struct profile *other, unsigned source)
@@ -470,7 +435,7 @@ static void on_profile(struct group *group, const struct profile *other, unsigne
 
 	if (!group_has_lineage(group) || id_equal(&other->lineage, raft_lineage(group->raft)))
 		return;
-	if (other->position > 0 && (known == NULL || (other->has_leader && !other->redirects && !(source & LINEAGE_ESTIMATED))))
+	if (other->position > 0 && (known == NULL || (other->has_leader && !other->redirects && !group->lineage.always_merges)))
 		group_note_rival(group);
 	hash_log_if_forked(group, &other->lineage);
 	if (leave_dead_history(group, other))
@@ -504,15 +469,12 @@ static void receive_statement(struct group *group, const struct group_message *m
 
 	other.position = message->index;
 	other.confirmed = other.has_leader = true;
-	on_profile(group, &other, LINEAGE_ESTIMATED | (message->number != 0 ? LINEAGE_RELAYED : 0));
+	on_profile(group, &other, message->number != 0 ? LINEAGE_RELAYED : 0);
 }
 
-/* An older member also sends DISSOLVED when it has abandoned our history without a leader's decision. */
-static void receive_dissolved(struct group *group, const struct group_peer *peer, const struct group_message *message)
+static void receive_dissolved(struct group *group, const struct group_message *message)
 {
-	struct profile other = estimate(group, &message->root);
-
-	if (!id_is_zero(&message->root) && (accepts_profiles(group, &peer->id) || may_leave_for(group, &other)))
+	if (!id_is_zero(&message->root))
 		group_dissolved(group, &(struct surrender){message->root, message->index}, false);
 }
 
@@ -522,7 +484,7 @@ static void receive_discard(struct group *group, const struct group_message *mes
 
 	lineage_discard(&group->lineage, group->now);
 	relayed.number = 1;
-	if (message->number == 0 && group->online && !group->leads && accepts_profiles(group, &group->leader))
+	if (message->number == 0 && group->online && !group->leads)
 		group_say(group, &group->leader, LANE_CONTROL, &relayed);
 }
 
@@ -532,10 +494,10 @@ enum error group_meeting_receive(struct group *group, const struct group_peer *p
 
 	if (message->kind == MESSAGE_PROFILE)
 		return receive_profile(group, message);
-	if (message->kind == MESSAGE_STATEMENT)
+	if (message->kind == MESSAGE_STATEMENT && group->lineage.always_merges)
 		receive_statement(group, message);
 	else if (message->kind == MESSAGE_DISSOLVED && is_about_ours)
-		receive_dissolved(group, peer, message);
+		receive_dissolved(group, message);
 	else if (message->kind == MESSAGE_DISCARD && is_about_ours && !group->lineage.always_merges)
 		receive_discard(group, message);
 	else if (message->kind == MESSAGE_DISCARD && peer->in_raft)

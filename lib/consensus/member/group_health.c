@@ -8,11 +8,10 @@
  *      follower -> leader, voters   its own condition, and the voters that it does not hear
  *
  * Long before the verdict SILENT, the leader lists a member whose answer to a heartbeat is *overdue*, so that it releases its
- * clients. That notice is an entry with CONDITION_OK after the verdicts, which older versions ignore.
+ * clients. That notice is an entry with CONDITION_OK after the verdicts.
  *
- * A member lags if it has not stored what was in the leader's log HEALTH_PATIENCE ago. That also reveals the full disk of a
- * member of an older version, which sends no HEALTH. Under an older leader, followers rely on the catalog. A member also lags
- * while it applies entries that are that old, or that it had at its start.
+ * A member lags if it has not stored what was in the leader's log HEALTH_PATIENCE ago. It also lags while it applies entries
+ * that are that old, or that it had at its start.
  */
 #include "consensus/member/group_internal.h"
 
@@ -24,7 +23,6 @@
 #include "consensus/member/group_role.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
 
 #define SPACE_LOW (16u << 20) /* bytes; the write-ahead log hides a full disk until its next checkpoint */
 #define RECHECK_DELAY 100 /* msec from a message of a member that does not count until it is judged again */
@@ -70,11 +68,6 @@ static bool is_voter(const struct electorate *all, const struct member *member)
 }
 
 /* ---- the condition of one member ---- */
-
-static bool speaks_health(const struct group *group, const struct id *peer)
-{
-	return (group->options.lacks & SKILL_HEALTH) == 0 && group_peer_has(group, peer, SKILL_HEALTH);
-}
 
 static struct member member_of(const struct group_peer *peer)
 {
@@ -248,7 +241,7 @@ static bool hears_leader(const struct group *group)
 	if (leader == NULL || !leader->in_raft || is_silent(group, leader))
 		return false;
 	/* A standby holds no elections, so only the end of the verdicts shows that its leader has stepped down. */
-	return !speaks_health(group, &leader->id) || !group->health.has_verdicts || has_verdicts(group);
+	return !group->health.has_verdicts || has_verdicts(group);
 }
 
 /* Lowers the health to what one set of voters allows. The two voters of a pair share a host, so a pair survives nothing. */
@@ -410,7 +403,7 @@ static enum readiness joining_progress(const struct group *group)
 
 	if (votes_in_every_set(group, &all))
 		return group->online || group->health.was_ready ? READINESS_READY : READINESS_ALONE;
-	if (all.count == 0 || !group->online || (speaks_health(group, &group->leader) && !has_verdicts(group)))
+	if (all.count == 0 || !group->online || !has_verdicts(group))
 		return group->health.was_ready ? READINESS_READY : READINESS_JOINING;
 	return awaits_vote(group, &all) ? READINESS_AWAITS_VOTE : READINESS_READY;
 }
@@ -581,8 +574,7 @@ static void watch_peers(struct group *group, const struct electorate *all)
 	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		struct member member = member_of(peer);
 		bool owes = peer->in_raft &&
-			(group->leads || id_equal(&peer->id, &group->leader) ||
-				(votes && is_voter(all, &member) && speaks_health(group, &peer->id)));
+			(group->leads || id_equal(&peer->id, &group->leader) || (votes && is_voter(all, &member)));
 
 		if (owes && !peer->health.is_watched) {
 			peer->health.watched_since = group->now;
@@ -616,7 +608,7 @@ static void send_health(struct group *group, const struct verdicts *verdicts, bo
 		peer->health.is_suspect = group->leads
 			? verdict_on(verdicts, &member) != CONDITION_OK || group->now >= overdue_at(group, peer)
 			: peer->health.is_watched && is_silent(group, peer);
-		if (peer->health.is_watched && (is_due || !peer->health.is_told) && speaks_health(group, &peer->id)) {
+		if (peer->health.is_watched && (is_due || !peer->health.is_told)) {
 			group_send_periodic(group, &peer->id, TOPIC_HEALTH, blob_copy(blob_bytes(encoded)));
 			group_clock_send(group, &peer->id);
 			peer->health.is_told = true;

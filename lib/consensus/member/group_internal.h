@@ -337,7 +337,7 @@ struct group {
 	struct id_table peers;           /* struct group_peer * */
 	msec now;                        /* of the latest input */
 	struct id_table capabilities;    /* uint64_t *: skill.h, of peers and of voters that are down */
-	uint64_t required;               /* skill.h: needed to apply our log and to restore our state */
+	uint64_t required;               /* level_markers of the highest level in our log or state */
 	unsigned network_level;          /* see group_gate_set_network_level */
 	bool dirty;                      /* requests were made since the last turn */
 	bool more;                       /* the last turn left work */
@@ -523,7 +523,7 @@ void group_spares_clear(struct group *group);
 /* Whether the members and the leader support a command, or all commands of an entry. */
 bool group_can_send(const struct group *group, struct bytes command);
 bool group_can_send_entry(const struct group *group, struct bytes payload);
-bool group_peer_has(const struct group *group, const struct id *peer, uint64_t skills);   /* false if not recorded */
+bool group_peer_has(const struct group *group, const struct id *peer, uint64_t skills);
 bool group_excludes(const struct group *group, const struct id *peer);   /* it is known to lack a required capability */
 bool group_accepts(const struct group *group, struct bytes command);
 /* To be called before an entry enters our log, and after the state was restored from a snapshot. */

@@ -182,8 +182,7 @@ static void announce(struct group *group)
 	if (memory->told.share.budget == 0 || !group_has_lineage(group) || group->options.preference == PREFER_OBSERVER)
 		return;
 	TABLE_EACH (struct group_peer, peer, &group->peers) {
-		if (!peer->in_raft || peer->health.memory_version == memory->version ||
-			!group_peer_has(group, &peer->id, SKILL_V0_6))
+		if (!peer->in_raft || peer->health.memory_version == memory->version)
 			continue;
 		peer->health.memory_version = memory->version;
 		group_send_periodic(group, &peer->id, TOPIC_MEMORY,

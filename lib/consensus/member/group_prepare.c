@@ -62,7 +62,6 @@ enum error group_prepare(const struct group *group, struct bytes *command, struc
 		return OK;
 	proposer = (struct state_proposer){.wall = group->now + group->options.wall_ahead,
 		.now = group->now,
-		.skills = group_capabilities(group),
 		.since_rival = group->rival_served_until != 0 ? group->now - group->rival_served_until : MSEC_NEVER};
 	group_clock_update(group);
 	buffer_clear(room);

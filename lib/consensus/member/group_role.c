@@ -7,7 +7,6 @@
 #include "consensus/member/group_internal.h"
 #include "consensus/raft/raft_tuning.h"
 #include "consensus/state/log_state.h"
-#include "core/wire/skill.h"
 
 #define REPLAY_ELECTIONS 4
 #define BLOCKED_AFTER 2000 /* msec; the renewal of a job has 5 s, which must also cover the failover */
@@ -72,17 +71,6 @@ void group_role_set_expect(struct group *group, uint8_t expect)
 	group->options.expect = expect;
 }
 
-static bool all_voters_rank_alike(const struct group *group)
-{
-	const struct voters *voters = &group_latest_configuration(group)->incoming;
-
-	for (size_t i = 0; i < voters->count; i++)
-		if (!id_equal(&voters->member[i].peer, &group->self.peer) &&
-			!group_peer_has(group, &voters->member[i].peer, SKILL_V0_7))
-			return false;
-	return (group->options.lacks & SKILL_V0_7) == 0;
-}
-
 bool group_role_rebalance(struct group *group, msec now)
 {
 	struct group_status status;
@@ -93,7 +81,7 @@ bool group_role_rebalance(struct group *group, msec now)
 		return false;
 	const struct id *first = raft_transfer_preferred(group->raft, now);
 
-	if (!first || !all_voters_rank_alike(group))
+	if (!first)
 		return false;
 	group_status_unhashed(group, &status);
 	if (status.health.level != HEALTH_GOOD || (group->is_busy && group->is_busy(group->busy_owner)))

@@ -7,6 +7,7 @@
  */
 #include "consensus/member/group_internal.h"
 
+#include "consensus/member/group_gate.h"
 #include "consensus/member/group_fork.h"
 #include "consensus/raft/raft_wire.h"
 
@@ -280,6 +281,7 @@ static void turn(struct group *group, bool applies)
 		moved = (applies && group_apply(group)) || moved;
 		moved = note_online(group) || moved;
 		moved = group_audit_turn(group) || moved;
+		moved = group_gate_turn(group) || moved;
 		moved = send_proposals(group) || moved;
 		group_tell_outcomes(group);
 		moved = group_queries_turn(group) || moved;

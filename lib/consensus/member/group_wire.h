@@ -26,17 +26,17 @@ enum group_message_kind {
 	MESSAGE_BIRTH_UNSEALED,      /* lineage */
 	MESSAGE_STATEMENT,           /* lineage, index: its position, number: 1 if a member passed it on to its leader */
 	MESSAGE_DISSOLVED,           /* lineage, index: position, root: of the lineage that it gave way to */
-	/* Only to peers with SKILL_HISTORIES. number: as for STATEMENT. */
+	/* number: as for STATEMENT. */
 	MESSAGE_PROFILE,             /* lineage, number, bytes: see profile.h */
 	MESSAGE_DISCARD,             /* lineage, number: an operator orders that it be discarded */
-	/* Only to peers with SKILL_HEALTH; see group_health.c. number: the sender's term if it leads, otherwise 0. */
+	/* See group_health.c. number: the sender's term if it leads, otherwise 0. */
 	MESSAGE_HEALTH,              /* lineage, kind: the sender's condition, number, bytes: verdicts */
 	MESSAGE_ANNEX,               /* lineage, bytes. Only in a group with an annex (group_annex.h) */
-	MESSAGE_CLOCK,               /* lineage, index: upper bound, number: wall time; 0: unknown. Needs SKILL_GATE */
-	/* Only to peers with SKILL_V0_6; see group_audit.h. number: the term. */
+	MESSAGE_CLOCK,               /* lineage, index: upper bound, number: wall time; 0: unknown */
+	/* See group_audit.h. number: the term. */
 	MESSAGE_AUDIT,               /* lineage, kind: 1 if the sender is sure, number */
 	MESSAGE_CLEARED,             /* lineage, index: the leader's last, number */
-	MESSAGE_MEMORY,              /* lineage, kind: pending, index: ceiling, number: budget, size: log_max. Needs SKILL_V0_6 */
+	MESSAGE_MEMORY,              /* lineage, kind: pending, index: ceiling, number: budget, size: log_max */
 	MESSAGE_END
 };
 

@@ -150,7 +150,7 @@ void beat_send(struct bond *bond, enum group_topic topic, struct blob *message, 
 	struct beat_slot *slot = &bond->beat.sent[topic];
 	struct beat_repeat repeat;
 
-	if (!bond->beat.channel || (bond->skills & SKILL_V0_7) == 0) {
+	if (!bond->beat.channel) {
 		bond_send(bond, LANE_CONTROL, message, out);
 		return;
 	}

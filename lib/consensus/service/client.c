@@ -213,10 +213,9 @@ static void send_waiting(struct client *client, struct outbox *out)
 	}
 }
 
-static struct blob *encode_follow(const struct client *client, struct client_request request)
+static struct blob *encode_follow(struct client_request request)
 {
-	request.is_detailed = (request.what == FOLLOW_CHANGES || request.what == FOLLOW_ALL_CHANGES) &&
-		client->state >= CLIENT_PROVING && (client->link.skills & SKILL_GATE) != 0;
+	request.is_detailed = request.what == FOLLOW_CHANGES || request.what == FOLLOW_ALL_CHANGES;
 	return client_wire_request(&request);
 }
 
@@ -240,7 +239,7 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 	}
 	if (needs_window(request) && !client_check_window(client))
 		return ERROR_FULL;
-	message = request->kind == REQUEST_FOLLOW ? encode_follow(client, *request) : client_wire_request(request);
+	message = request->kind == REQUEST_FOLLOW ? encode_follow(*request) : client_wire_request(request);
 	ask = memory_new(sizeof *ask);
 	*ask = (struct client_ask){.ticket = request->ticket, .kind = request->kind, .size = blob_size(message),
 		.deadline = has_limit ? now + (msec)request->wait : MSEC_NEVER};
@@ -367,8 +366,8 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 	}
 	client->link = *link;
 	client->restored_at = 0;
-	client->has_session = client->options.wants_session && client->options.access == 0 && (link->skills & SKILL_SESSIONS) != 0;
-	client->window = client->options.access == 0 && (link->skills & SKILL_V0_6) != 0 ? CLIENT_SHARE_MIN : 0;
+	client->has_session = client->options.wants_session && client->options.access == 0;
+	client->window = client->options.access == 0 ? CLIENT_SHARE_MIN : 0;
 	client->grant.session = 0;
 	client->state = CLIENT_PROVING;
 	client->due = now + BOND_HANDSHAKE_MAX;

@@ -5,13 +5,13 @@
  * One link, after the handshake of groups.h with role client:
  *
  *     C -> M  PROPOSE [1, ticket, command, feed]               in order; pipelined. In a unit (unit.h): also number, count
- *             PROPOSE [1, ticket, command, feed, true]         chained; needs SKILL_CHAINS
+ *             PROPOSE [1, ticket, command, feed, true]         chained
  *     C -> M  QUERY   [2, ticket, level, position, wait, query]     wait: msec until it is answered with a timeout, at
  *                                                              most 10 min; 0: 10 min
  *     C -> M  QUERY   [2, ticket, level, position, wait, query, snapshot]     snapshot: enum client_snapshot, not 0
  *     C -> M  STATUS  [3, ticket]
  *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
- *             FOLLOW  [4, ticket, what, position, filter, true]     detailed; needs SKILL_GATE
+ *             FOLLOW  [4, ticket, what, position, filter, true]     detailed
  *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`;
  *                                                              3 + level: group_gate_open; needs that level
  *     C -> M  HISTORIES [7, ticket]                            result: [profile ...], see group_histories
@@ -23,11 +23,9 @@
  *                                                              3 status
  *             EVENT   [2, ticket, kind, position, term, bytes, ends]     for a detailed FOLLOW; ends: enum change_end, not 0
  *
- * HISTORIES and the verb 3 need SKILL_HISTORIES at the member, and `snapshot` needs SKILL_SNAPSHOT_READS.
- * HEALTH needs SKILL_HEALTH. A FOLLOW of the status with a filter that is not empty requests events in the form of HEALTH;
- * older members ignore the filter.
+ * A FOLLOW of the status with a filter that is not empty requests events in the form of HEALTH.
  *
- * With SKILL_SESSIONS, CLIENT_WANTS_SESSION in the number of the handshake requests a session. The member grants it with
+ * CLIENT_WANTS_SESSION in the number of the handshake requests a session. The member grants it with
  * RESULT [1, 0, 0, session, history]. A SEAL covers the staged commands up to its ticket, and has no result of its own.
  *
  * A member whose history does not serve clients (group_redirects) refuses the handshake with 30409, and closes the links that it
@@ -124,7 +122,7 @@ enum client_request_kind {
 /* TRANSFER and ADOPT are refused. */
 enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD, VERB_OPEN_GATE };
 #define VERB_OPEN_LEVEL(level) ((enum client_verb)(VERB_OPEN_GATE - 1 + (level)))   /* VERB_OPEN_GATE is that of level 1 */
-/* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */
+/* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). */
 enum follow_what { FOLLOW_LOG, FOLLOW_CHANGES, FOLLOW_STATUS, FOLLOW_ALL_CHANGES };
 
 /*
@@ -197,7 +195,7 @@ struct client_fact {
 		CLIENT_ROOM                  /* there may be room again after ERROR_FULL, or a session */
 	} kind;
 	enum client_event event;
-	unsigned ends;                       /* EVENT_CHANGE: a set of enum change_end; 0 from a member without SKILL_GATE */
+	unsigned ends;                       /* EVENT_CHANGE: a set of enum change_end */
 	struct id peer;
 	enum error reason;
 	uint64_t ticket;

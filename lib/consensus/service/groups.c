@@ -647,10 +647,6 @@ void groups_peer_found(struct groups *groups, msec now, const struct id *group, 
 	ASSERT(hosted);
 	group_peer_capabilities(hosted->group, now, peer, skills);
 	set_listed(hosted, now, peer, true);
-	struct bond *bond = id_table_get(&hosted->bonds, peer);
-
-	if (bond)
-		bond->skills = skills;
 	if (group_deadline(hosted->group) <= now)   /* most updates of an entry concern other groups */
 		groups_timer_set(groups, &hosted->timer, now);
 }

@@ -235,7 +235,6 @@ struct bond {
 	bool pinged;
 	uint64_t number;
 	uint64_t hello_version;              /* of the hello that it was told */
-	uint64_t skills;                     /* of its entry */
 	struct bond_lane lane[LANES];
 	struct {
 		struct beat_channel *channel;    /* NULL: the control lane is not open */

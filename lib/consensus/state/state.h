@@ -30,14 +30,12 @@ struct state_moment {
 /* What the member that accepts a command knows at that time. */
 struct state_proposer {
 	msec wall;                       /* since 1970 */
-	uint64_t skills;                 /* the capabilities that commands may use */
 	msec since_rival;                /* since another history of the group may have served clients; MSEC_NEVER: none has */
 	msec now;
 };
 
 /* What a member knows about its group. */
 struct state_group {
-	uint64_t skills;                     /* as in state_proposer */
 	msec earliest_ahead, latest_ahead;   /* bounds on the wall time by a quorum's clocks, minus `now`; 0: unknown */
 };
 
@@ -64,10 +62,8 @@ struct state_ops {
 	/* Kind and parameters ("map str u64"): part of the group's identity, so that unlike states never meet. */
 	void (*signature)(const void *self, struct buffer *out);
 
-	/* What every member must understand to carry out this command: wire/skill.h, added up. NULL: nothing new. */
+	/* The marker of the command's feature level (wire/level.h), or 0. It never changes, because snapshots record it. May be NULL. */
 	uint64_t (*needs)(const void *self, struct bytes command);
-	/* The capabilities that a member needs to restore a snapshot of the present content. NULL: none. */
-	uint64_t (*content_needs)(const void *self);
 
 	/*
 	 * Runs only at the member that accepts a command. Appends the command to propose in its place, or nothing. An error is

@@ -7,16 +7,14 @@
 
 /* The index is the level. Add a row for each release, and never change that of a published one. */
 static const struct level_row {
-	char release[8];
 	uint64_t marker; /* every node announces it from this release on */
-	uint64_t others; /* the other capabilities that the release added */
-	uint64_t closed; /* not a capability: the node is a voter of a group below this level */
+	uint64_t closed; /* see level_closed_bit */
 } levels[] = {
-	{"0.4", 0, (SKILL_GATE - 1) | SKILL_REPLICATED, 0},
-	{"0.5", SKILL_GATE, SKILL_POSTS | SKILL_ORDER | SKILL_ABOUT, SKILL_BIT(62)},
-	{"0.6", SKILL_V0_6, 0, SKILL_BIT(60)},
-	{"0.7", SKILL_V0_7, 0, SKILL_BIT(59)},
-	{"0.8", SKILL_V0_8, 0, SKILL_BIT(58)},
+	{0, 0},
+	{SKILL_GATE, SKILL_BIT(62)},
+	{SKILL_V0_6, SKILL_BIT(60)},
+	{SKILL_V0_7, SKILL_BIT(59)},
+	{SKILL_V0_8, SKILL_BIT(58)},
 };
 
 #define LATEST ((unsigned)(sizeof levels / sizeof levels[0]) - 1)
@@ -27,19 +25,9 @@ unsigned level_latest(void)
 	return LATEST;
 }
 
-const char *level_release(unsigned level)
+unsigned level_previous(void)
 {
-	ASSERT(level <= LATEST);
-	return levels[level].release;
-}
-
-uint64_t level_capabilities(unsigned level)
-{
-	uint64_t skills = level_markers(level);
-
-	for (unsigned i = 0; i <= level; i++)
-		skills |= levels[i].others;
-	return skills;
+	return LATEST - 1;
 }
 
 uint64_t level_markers(unsigned level)
@@ -56,30 +44,18 @@ unsigned level_needed(uint64_t needs)
 {
 	unsigned level = LATEST;
 
-	while (level > 0 && (needs & (levels[level].marker | levels[level].others)) == 0)
+	while (level > 0 && (needs & levels[level].marker) == 0)
 		level--;
 	return level;
 }
 
-unsigned level_supported(uint64_t skills)
+bool level_is_upgraded(uint64_t skills)
 {
-	return level_announced(skills & ~level_closed_bits(0));
+	return level_needed(skills) == LATEST;
 }
 
-uint64_t level_closed_bits(unsigned level)
+uint64_t level_closed_bit(unsigned level)
 {
-	uint64_t bits = 0;
-
-	for (unsigned i = level + 1; i <= LATEST; i++)
-		bits |= levels[i].closed;
-	return bits;
-}
-
-unsigned level_announced(uint64_t skills)
-{
-	unsigned level = 0;
-
-	while (level < LATEST && (skills & levels[level + 1].marker) != 0 && (skills & levels[level + 1].closed) == 0)
-		level++;
-	return level;
+	ASSERT(level > 0 && level <= LATEST);
+	return levels[level].closed;
 }

@@ -11,20 +11,16 @@
 #define LEVEL_MAX 15u /* the id of a history has four bits for a level */
 
 unsigned level_latest(void); /* of this release */
+unsigned level_previous(void); /* of the oldest release that we talk to; every group has at least this level */
 
-/* These three require a level of at most level_latest(). */
-const char *level_release(unsigned level); /* such as "0.5"; level 0 includes all earlier releases */
-uint64_t level_capabilities(unsigned level); /* those that a command of this level may need */
-uint64_t level_markers(unsigned level); /* those that show that a node supports this level */
-
-/* Returns the lowest level that has all these capabilities. Those of no level are ignored; no group accepts them. */
+/* Returns the markers of the levels up to this one, which is at most level_latest(). */
+uint64_t level_markers(unsigned level);
+/* Returns the highest level whose marker is among these capabilities, or 0. */
 unsigned level_needed(uint64_t needs);
-/* Returns the highest level that a node with these capabilities supports. */
-unsigned level_supported(uint64_t skills);
+/* Whether a node with these capabilities runs this release or a later one. */
+bool level_is_upgraded(uint64_t skills);
 
-/* Returns the bits that a node sets in its card while it is a voter of a group of this level. */
-uint64_t level_closed_bits(unsigned level);
-/* Like level_supported, but at most the level that those bits announce. */
-unsigned level_announced(uint64_t skills);
+/* Returns the bit that a node sets in its card while it is a voter of a group below this level. level: 1 to level_latest(). */
+uint64_t level_closed_bit(unsigned level);
 
 #endif

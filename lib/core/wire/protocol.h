@@ -11,7 +11,7 @@ enum protocol {
 	PROTOCOL_CATALOG_SYNC,   /* /mosaik/catalog-sync */
 	PROTOCOL_STREAMS,        /* /mosaik/streams/1.0 */
 	PROTOCOL_GROUPS,         /* /mosaik/groups/1 */
-	PROTOCOL_REPORT,         /* /mosaik/report/1; only for peers with SKILL_REPORTING (discovery/card.h) */
+	PROTOCOL_REPORT,         /* /mosaik/report/1 */
 	PROTOCOL_COUNT
 };
 

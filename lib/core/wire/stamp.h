@@ -4,7 +4,7 @@
  * A stamp is stored in the journal and sent to consumers that request it (STAMP in protocol/streams.h).
  *
  * An origin may end with a zero byte and a SOURCE: the name in the certificate of the peer that gave the records to the last
- * collector. Each collector replaces the source, so a producer cannot choose it. It needs SKILL_CERTIFIED_NAMES.
+ * collector. Each collector replaces the source, so a producer cannot choose it.
  */
 #ifndef WIRE_STAMP_H
 #define WIRE_STAMP_H

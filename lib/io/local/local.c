@@ -83,29 +83,15 @@ enum error local_parse_token(const char *token, struct dial *out)
 	return ERROR_BAD_TEXT;
 }
 
-/*
- * The folders below which this user's nodes and locks may be: that of today first, then where earlier releases put theirs. Today's
- * depends on no session: cron and system services have no XDG_RUNTIME_DIR, and a logout removes what is in it.
- */
-static bool base_at(size_t n, char out[LOCAL_PATH_SIZE])
+/* The directory depends on no session: cron and system services have no XDG_RUNTIME_DIR, and a logout empties it. */
+static void base_path(char out[LOCAL_PATH_SIZE])
 {
 	const char *own = getenv("MOSAIK_RUNTIME_DIR");
-	const char *xdg = getenv("XDG_RUNTIME_DIR");
 
 	if (own && *own)
 		snprintf(out, LOCAL_PATH_SIZE, "%s", own);
-	else if (n == 0)
-		snprintf(out, LOCAL_PATH_SIZE, "/tmp/mosaik-%u", (unsigned)geteuid());
-	else if (xdg && *xdg)
-		snprintf(out, LOCAL_PATH_SIZE, "%s/mosaik", xdg);
 	else
-		snprintf(out, LOCAL_PATH_SIZE, "/run/user/%u/mosaik", (unsigned)geteuid());
-	return n == 0 || (n == 1 && !(own && *own));
-}
-
-static void base_path(char out[LOCAL_PATH_SIZE])
-{
-	(void)base_at(0, out);
+		snprintf(out, LOCAL_PATH_SIZE, "/tmp/mosaik-%u", (unsigned)geteuid());
 }
 
 static void folder_path(const char *base, const struct id *name, char out[LOCAL_PATH_SIZE])
@@ -150,20 +136,6 @@ static enum error make_private(const char *path)
 static bool is_short(const char *base)
 {
 	return strlen(base) + 1 + ID_TEXT_SIZE <= LOCAL_PATH_SIZE;
-}
-
-bool local_legacy_path(const struct id *network, size_t n, char out[LOCAL_PATH_SIZE])
-{
-	/* The first release named the folder by the network's id. */
-	struct id name = n % 2 == 0 ? *network : id_derive(network, bytes_of_text("rendezvous"));
-	char base[LOCAL_PATH_SIZE];
-
-	if (!base_at((n + 1) / 2, base))
-		return false;
-	folder_path(base, &name, out);
-	if (!is_short(base) || !is_safe(base) || !is_safe(out))
-		out[0] = '\0';
-	return true;
 }
 
 enum error local_make_directory(const struct id *network, char path[LOCAL_PATH_SIZE])
@@ -487,21 +459,12 @@ static size_t find_in(const char *path, const char *own, struct dial *out, size_
 size_t local_find(const struct id *network, const struct id *self, struct dial *out, size_t most)
 {
 	char path[LOCAL_PATH_SIZE], base[LOCAL_PATH_SIZE], own[ID_TEXT_SIZE] = "";
-	size_t count;
 
 	base_path(base);
 	if (self)
 		id_format(self, own);
-	count = 0;
 	local_path(network, path);
-	if (is_short(base) && is_safe(base))
-		count = find_in(path, own, out, most);
-	for (size_t n = 0; count == 0 && local_legacy_path(network, n, path); n++) {
-		count = path[0] ? find_in(path, own, out, most) : 0;
-		if (count == 0 && path[0])
-			(void)rmdir(path);   /* with the last node of an earlier release goes the folder that tells the id */
-	}
-	return count;
+	return is_short(base) && is_safe(base) ? find_in(path, own, out, most) : 0;
 }
 
 void local_inspect(const struct id *network, struct local_state *out)

@@ -56,9 +56,8 @@ void local_complain(const struct id *network, enum error error, warner *warn);
 
 /*
  * Finds at most `most` live nodes of this network on this host, without `self` (may be NULL). A live node may still
- * not answer, so each call starts at another place. Nodes of earlier releases, which left their files in another folder,
- * are found only if there are no others. Removes stale files on the way. Returns how many were found: none if the base
- * is missing or unsafe.
+ * not answer, so each call starts at another place. Removes stale files on the way. Returns how many were found: none if
+ * the base is missing or unsafe.
  */
 size_t local_find(const struct id *network, const struct id *self, struct dial *out, size_t most);
 

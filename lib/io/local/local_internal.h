@@ -8,8 +8,6 @@
 
 /* Creates the network's directory if needed and writes its path. ERROR_SYSTEM (errno); ERROR_NOT_ALLOWED: it is not private. */
 MUST_CHECK enum error local_make_directory(const struct id *network, char path[LOCAL_PATH_SIZE]);
-/* Writes the n-th directory that older versions use, or "" if it is missing or unsafe. Returns false if n is out of range. */
-bool local_legacy_path(const struct id *network, size_t n, char out[LOCAL_PATH_SIZE]);
 /* Returns whether `name` still refers to the open file. Another process may have removed or replaced it. */
 bool local_is_same_file(int fd, int directory, const char *name);
 

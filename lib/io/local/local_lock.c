@@ -1,7 +1,7 @@
 /*
  * local_lock.c - see local_lock.h.
  *
- *     lock file  ->  abstract socket name  ->  lock files of older versions
+ *     lock file  ->  abstract socket name
  *
  * The lock order is fixed, which prevents deadlock. Release removes the file, unless a process is waiting for any lock in the
  * directory: a woken waiter must find its file still in place. Waiters therefore hold a shared flock on the directory, and
@@ -189,21 +189,6 @@ static enum error acquire_name(struct local_lock *lock, bool blocking)
 
 /* ---- acquire and release ---- */
 
-/* Locks a legacy file only if its directory exists, which means that an older version has run. */
-static enum error lock_legacy_files(struct local_lock *lock, bool blocking)
-{
-	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
-	enum error error = OK;
-
-	for (size_t n = 0; error == OK && n < LOCAL_LOCK_LEGACY && local_legacy_path(&lock->network, n, directory); n++) {
-		if (!directory[0])
-			continue;
-		path_in(directory, &lock->lock, path);
-		error = lock_file(path, blocking, &lock->legacy[n]);
-	}
-	return error;
-}
-
 static enum error acquire_once(const struct id *network, const struct id *name, bool blocking, struct local_lock *out)
 {
 	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
@@ -220,8 +205,6 @@ static enum error acquire_once(const struct id *network, const struct id *name, 
 		error = wait_for_file(directory, path, &out->file);
 	if (error == OK || (error == ERROR_SYSTEM && (errno == ENOSPC || errno == EDQUOT)))
 		error = acquire_name(out, blocking);
-	if (error == OK)
-		error = lock_legacy_files(out, blocking);
 	if (error != OK) {
 		int reason = errno;
 
@@ -243,16 +226,6 @@ enum error local_lock_acquire(const struct id *network, const struct id *name, b
 
 void local_lock_release(struct local_lock *lock)
 {
-	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
-
-	for (size_t n = 0; n < LOCAL_LOCK_LEGACY; n++) {
-		if (lock->legacy[n] < 0 || !local_legacy_path(&lock->network, n, directory))
-			continue;
-		path_in(directory, &lock->lock, path);
-		if (directory[0])
-			(void)unlink(path);   /* before unlocking, so that the next holder notices the removal */
-		(void)flock(lock->legacy[n], LOCK_UN);
-	}
 	close_one(&lock->name);
 	if (lock->file >= 0) {
 		remove_file(lock);
@@ -265,17 +238,11 @@ void local_lock_close(struct local_lock *lock)
 {
 	close_one(&lock->file);
 	close_one(&lock->name);
-	for (size_t n = 0; n < LOCAL_LOCK_LEGACY; n++)
-		close_one(&lock->legacy[n]);
 }
 
 bool local_lock_owns_fd(const struct local_lock *lock, int fd)
 {
-	bool has = fd == lock->file || fd == lock->name;
-
-	for (size_t n = 0; n < LOCAL_LOCK_LEGACY; n++)
-		has |= fd == lock->legacy[n];
-	return has;
+	return fd == lock->file || fd == lock->name;
 }
 
 /* ---- counter ---- */

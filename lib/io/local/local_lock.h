@@ -4,7 +4,7 @@
  *
  * The holder has an flock on a file in the network's directory; waiters sleep in the kernel, which wakes one at a time. It also
  * binds an abstract socket name, which preserves exclusion if the file is deleted or processes see different /tmp directories
- * (PrivateTmp). The lock files of older versions are locked too.
+ * (PrivateTmp).
  *
  * Any user can bind an abstract name. A name that another user holds is ignored, and the file alone is the lock.
  */
@@ -13,15 +13,12 @@
 
 #include "io/local/local.h"
 
-#define LOCAL_LOCK_LEGACY 3
-
 struct local_lock {
 	int file;   /* -1: none, as on a full disk. A child that must hold the lock inherits it */
 	int name;   /* -1: another user has bound the name */
-	int legacy[LOCAL_LOCK_LEGACY];   /* -1: none */
 	struct id network, lock;
 };
-#define LOCAL_LOCK_NONE {.file = -1, .name = -1, .legacy = {-1, -1, -1}}
+#define LOCAL_LOCK_NONE {.file = -1, .name = -1}
 
 /* blocking: wait until the lock is free or a signal handler has run (ERROR_SYSTEM, EINTR). ERROR_BUSY: the lock is held.
  * ERROR_SYSTEM (errno), ERROR_NOT_ALLOWED: as for local_publish. */

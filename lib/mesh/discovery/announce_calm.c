@@ -9,18 +9,13 @@
  * flooded, which makes every node alert and ping all its links.
  *
  * A calm node offers to relax each link that is not in the tree. A link is relaxed only while both ends offer it, so an alert
- * node, or one of an older version, is watched by all its neighbours.
+ * node is watched by all its neighbours.
  */
 #include "mesh/discovery/announce_internal.h"
 
 bool announce_calm_is_large(const struct announce *announce)
 {
 	return announce->catalog->live > ANNOUNCE_SMALL;
-}
-
-bool announce_calm_is_supported(const struct announce *announce, const struct announce_link *link)
-{
-	return (catalog_skills(announce->catalog, &link->link.peer) & SKILL_CALM) != 0;
 }
 
 void announce_calm_disturb(struct announce *announce)
@@ -38,8 +33,7 @@ static bool has_eager_branch(const struct announce *announce)
 
 static void offer(struct announce *announce, struct announce_link *link, struct outbox *out)
 {
-	bool relaxes = announce->is_calm && !broadcast_is_eager(&announce->broadcast, &link->link.peer) &&
-		announce_calm_is_supported(announce, link);
+	bool relaxes = announce->is_calm && !broadcast_is_eager(&announce->broadcast, &link->link.peer);
 
 	if (relaxes == link->we_relax)
 		return;

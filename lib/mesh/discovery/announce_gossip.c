@@ -186,13 +186,6 @@ static void parcel_put(struct announce *announce, struct parcel *parcel, const s
 	parcel->size += whole->signed_bytes.size + WHOLE_OVERHEAD;
 }
 
-/* Versions before 0.7 exchange compact refreshes only in a large network. */
-static bool takes_compact(const struct announce *announce, const struct announce_link *link)
-{
-	return announce_calm_is_supported(announce, link) &&
-		(announce_calm_is_large(announce) || (catalog_skills(announce->catalog, &link->link.peer) & SKILL_V0_7) != 0);
-}
-
 /* Sends the newest entry of each peer, and refreshes in their compact form. */
 static void send_bundle(struct announce *announce, struct announce_link *link, const struct broadcast_action *action,
 	struct outbox *out)
@@ -200,7 +193,6 @@ static void send_bundle(struct announce *announce, struct announce_link *link, c
 	struct parcel parcel = {.link = link, .message.kind = ANNOUNCE_GOSSIP};
 	struct parcel compact = {.link = link, .message.kind = ANNOUNCE_REFRESH};
 	uint8_t refresh[ANNOUNCE_GOSSIP_MAX][REFRESH_SIZE];
-	bool may_compact = takes_compact(announce, link);
 
 	ASSERT(action->have_count <= ANNOUNCE_GOSSIP_MAX);
 	for (size_t i = 0; i < action->have_count; i++) {
@@ -209,7 +201,7 @@ static void send_bundle(struct announce *announce, struct announce_link *link, c
 
 		if (known == NULL)
 			continue;
-		if (may_compact && have->is_refresh && refresh_encode(known, refresh[i]))
+		if (have->is_refresh && refresh_encode(known, refresh[i]))
 			parcel_put(announce, &compact, &(struct announce_whole){have->round, bytes_of(refresh[i], REFRESH_SIZE)}, out);
 		else
 			parcel_put(announce, &parcel, &(struct announce_whole){have->round, blob_bytes(known->entry->signed_bytes)}, out);

@@ -170,7 +170,6 @@ msec announce_doubts_deadline(const struct announce *announce);
 
 /* announce_calm.c */
 bool announce_calm_is_large(const struct announce *announce);   /* the network has more than ANNOUNCE_SMALL nodes */
-bool announce_calm_is_supported(const struct announce *announce, const struct announce_link *link);   /* by the peer */
 void announce_calm_disturb(struct announce *announce);
 void announce_calm_tick(struct announce *announce, struct outbox *out);
 msec announce_calm_deadline(const struct announce *announce);

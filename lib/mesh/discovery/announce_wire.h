@@ -15,7 +15,7 @@
  *     probed         [12, peer, alive?]
  *     suspect        [13, peer, start, update]                this life of the peer is thought to be over
  *     want           [14, peer, start, update, goodbye?]      asks for the message; the tree stays as it is
- *     refresh        [15, round, refresh, ...]                like gossip, in the form of refresh.h; needs SKILL_CALM
+ *     refresh        [15, round, refresh, ...]                like gossip, in the form of refresh.h
  *     relax          [16, offered?]                           offers to ping this link rarely, or withdraws that; the same
  *
  * A message id is (peer, version, kind). Two messages with the same id never differ in what they say.

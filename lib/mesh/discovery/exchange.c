@@ -258,7 +258,6 @@ static void on_linked(void *self, msec now, const struct link *link, struct outb
 	ASSERT(session->state == SESSION_CONNECTING);
 	ASSERT(id_is_zero(&session->link.peer) || id_equal(&session->link.peer, &link->peer));
 	session->link.peer = link->peer;
-	session->link.skills = link->skills;
 	session->state = SESSION_IDLE;
 	if (!session->is_asked && !session->is_neighbour)
 		exchange_session_close(exchange, session, ERROR_CANCELLED, out);   /* the neighbour went down meanwhile */

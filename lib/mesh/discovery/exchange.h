@@ -10,7 +10,7 @@
  *     A -> B  [5, [[signed bytes, age ms]...], more?]   and you lack these
  *     B -> A  [5, ...]                        the wanted ones; then the next [3], if there was more
  *     G -> B  [6]                             a guest asks for everything
- *         or  [10, query]                     or for excerpts (excerpt.h); needs SKILL_V0_7
+ *         or  [10, query]                     or for excerpts (excerpt.h)
  *     B -> G  [7, [[signed bytes, age ms, rtt us]...], more?]
  *     G -> B  [1], [4], [5, [], false]        later, on a link that was kept: only what changed; a guest gives nothing
  *

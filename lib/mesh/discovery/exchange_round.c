@@ -251,7 +251,7 @@ void exchange_round_begin(struct exchange *exchange, struct exchange_session *se
 	session->state = SESSION_ASKED;
 	exchange->counters.rounds++;
 	if (exchange->options.guest && !session->is_listed) {
-		bool finds = exchange->query.size > 0 && (session->link.skills & SKILL_V0_7) != 0;
+		bool finds = exchange->query.size > 0;
 
 		send(exchange, session, finds ? exchange_wire_find(exchange_query(exchange)) : exchange_wire_plain(EXCHANGE_ASK_ALL),
 			out);

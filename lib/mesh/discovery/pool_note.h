@@ -19,7 +19,7 @@ enum pool_standing {
 	STANDING_OPEN, /* it takes new replicas */
 	STANDING_FULL,
 	STANDING_DRAINED,
-	STANDING_UPGRADING, /* it joins the registry after end-upgrade */
+	STANDING_UPGRADING, /* only of 0.7: it joins the registry after the end-upgrade of that version */
 	STANDING_TIGHT /* it takes new stores, but no copies of existing ones */
 };
 

@@ -306,21 +306,15 @@ uint64_t command_open(struct cbor *in, struct bytes command)
 
 static uint64_t needs(const void *self, struct bytes command)
 {
-	const struct collection *collection = self;
 	struct cbor in;
 	uint64_t op = command_open(&in, command);
 
-	if (in.failed)
+	(void)self;
+	if (in.failed || op < JOB_STAMP)
 		return 0;
 	if (revision_command(op) != NULL)
-		return REVISION_OPS_NEED;
-	if (op >= JOB_STAMP)
-		return JOB_OPS_NEED | (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
-	if (op > HOLD_LIFETIME)
-		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
-	if (op >= HOLD_PUT)
-		return op >= HOLD_CLAIM ? SKILL_HOLDING | SKILL_JOBS : SKILL_HOLDING;
-	return collection->kind->needs == NULL ? 0 : collection->kind->needs(op);
+		return SKILL_GATE;
+	return (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
 }
 
 static bool acquires_lease(struct bytes command)
@@ -718,7 +712,6 @@ static uint64_t count(const void *self)
 
 static const struct state_ops ops = {
 	COMMON_OPS,
-	.content_needs = staging_content_needs,
 	.items = staging_items,
 	.restore = staging_add_item,
 	.hash = staging_hash,
@@ -729,7 +722,6 @@ static const struct state_ops queue_ops = {
 	.prepare = gated_prepare,
 	.set_group = expiry_set_group,
 	.take_token = pqueue_take_token,
-	.content_needs = gated_content_needs,
 	.items = gated_items,
 	.restore = gated_add_item,
 	.hash = gated_hash,
@@ -740,7 +732,6 @@ static const struct state_ops map_ops = {
 	.prepare = revision_prepare,
 	.prerequisite = revision_prerequisite,
 	.older_change = revision_strip_change,
-	.content_needs = revision_content_needs,
 	.items = serial_items,
 	.restore = revision_add_item,
 	.hash = serial_hash,

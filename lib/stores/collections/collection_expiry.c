@@ -13,7 +13,7 @@
  * A new entry is fresh until the next commit of time, so that time which elapsed before it was written does not count for it.
  * For the same reason the duration of that commit is never counted.
  *
- * With SKILL_GATE, a pqueue is anchored: its age is the wall time of the voters, so an outage does not extend a delay. No
+ * A pqueue is anchored: its age is the wall time of the voters, so an outage does not extend a delay. No
  * counted age reaches PQUEUE_WALL_MIN, which distinguishes the two forms.
  *
  * A pause of the leader does not count against leases: their timeouts restart, as after an election.
@@ -98,7 +98,7 @@ void expiry_set_group(void *self, const struct state_group *group)
 
 bool expiry_has_wall(const struct collection *self)
 {
-	return (self->group.skills & SKILL_GATE) && self->now + self->group.earliest_ahead >= PQUEUE_WALL_MIN &&
+	return self->now + self->group.earliest_ahead >= PQUEUE_WALL_MIN &&
 		self->now + self->group.latest_ahead < PQUEUE_WALL_MAX - PASS_MAX;
 }
 

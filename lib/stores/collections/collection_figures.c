@@ -15,8 +15,7 @@ void collection_figures(const void *self, struct state_figures *out)
 		return;
 	out->entries = out->jobs_ready = tree_count(&collection->order);
 	out->jobs_age = (uint64_t)waits_longest(collection);
-	if (collection->shape.capacity == 0 || collection->evictions > 0 || (collection->group.skills & SKILL_GATE))
-		out->jobs_lost = collection->evictions;
+	out->jobs_lost = collection->evictions;
 	out->jobs_running = out->jobs_failed = out->jobs_retrying = 0;
 	for (uint64_t at = 0; at < tree_count(&collection->holds); at++) {
 		struct bytes key = tree_entry_key(tree_at(&collection->holds, at));

@@ -24,15 +24,13 @@ enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL, 
 /* Those of lease.h, for map, set and pqueue. */
 enum hold_op {
 	HOLD_PUT = 32, HOLD_RENEW, HOLD_RELEASE, HOLD_END, HOLD_TAKE, HOLD_BACK, HOLD_PUT_FOR, HOLD_PASS,
-	HOLD_CLAIM, HOLD_JOIN, HOLD_LIFETIME,        /* these need SKILL_JOBS */
-	HOLD_PUSH_JOBS, HOLD_RETRY,                  /* these need SKILL_RESTORE */
+	HOLD_CLAIM, HOLD_JOIN, HOLD_LIFETIME,
+	HOLD_PUSH_JOBS, HOLD_RETRY,
 	HOLD_OPS_END
 };
 enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END };  /* staging.h; of all kinds */
 enum job_op { JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL, JOB_GATED, JOB_TIME, JOB_DISMISS, JOB_RENEW_FOR };   /* of pqueue */
-#define JOB_OPS_NEED (SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS)
 enum revision_op { REVISION_STAMP = 64, REVISION_TRANSACTION };   /* of map */
-#define REVISION_OPS_NEED (JOB_OPS_NEED | SKILL_TRANSACTIONS | SKILL_GATE)
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
 	VEC_CLEAR
@@ -118,7 +116,6 @@ struct kind {
 	command_function *const *commands;
 	size_t command_count;
 	command_function *const *hold_commands;   /* [HOLD_OPS_END - HOLD_PUT]; NULL: nothing is held */
-	uint64_t (*needs)(uint64_t op);  /* what members must understand to carry it out (wire/skill.h); NULL: nothing new */
 	query_function *const *queries;
 	size_t query_count;
 };
@@ -203,7 +200,6 @@ void staging_discard(struct collection *self);
 bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
 MUST_CHECK enum error staging_add_item(void *self, struct bytes item);
 struct id staging_hash(const void *self);
-uint64_t staging_content_needs(const void *self);
 bool staging_due(void *self, msec now, struct buffer *command);
 msec staging_due_at(const void *self);
 void staging_idle(void *self);
@@ -217,7 +213,6 @@ uint64_t pqueue_take_token(struct bytes *result);
 bool serial_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
 MUST_CHECK enum error serial_add_item(void *self, struct bytes item);
 struct id serial_hash(const void *self);
-uint64_t serial_content_needs(const void *self);
 
 /* In pqueue_gated.c: the same operations, extended by the gated rules. */
 MUST_CHECK enum error gated_prepare(const void *self, const struct state_proposer *proposer, struct bytes command,
@@ -225,7 +220,6 @@ MUST_CHECK enum error gated_prepare(const void *self, const struct state_propose
 bool gated_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
 MUST_CHECK enum error gated_add_item(void *self, struct bytes item);
 struct id gated_hash(const void *self);
-uint64_t gated_content_needs(const void *self);
 
 /* In map_revision.c. The last five are operations of state.h. */
 uint64_t revision_of(const struct collection *self, const struct tree_entry *entry);   /* 0 for NULL */
@@ -237,7 +231,6 @@ MUST_CHECK enum error revision_prepare(const void *self, const struct state_prop
 void revision_prerequisite(const void *self, struct bytes query, struct buffer *command);
 void revision_strip_change(struct bytes encoded, struct buffer *out);
 MUST_CHECK enum error revision_add_item(void *self, struct bytes item);
-uint64_t revision_content_needs(const void *self);
 
 /* In lease.c. */
 struct lease;
@@ -252,7 +245,6 @@ void hold_forget(struct collection *self, struct bytes key);                /* i
 /* pqueue: revokes the claim on a job that is being changed or removed. Returns false if the job has no claim. */
 bool hold_revoke(struct collection *self, struct bytes key);
 void hold_clear(struct collection *self);                 /* drops all leases except claims, which it revokes */
-uint64_t hold_content_needs(const void *self);            /* as content_needs in state.h */
 bool hold_takes_out(const struct collection *self, struct bytes key);      /* pqueue: the item is not in the order */
 bool hold_is_of(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out);
 MUST_CHECK enum error hold_restore(struct collection *self, struct bytes key, struct bytes packed);

@@ -2,7 +2,7 @@
  * export.h - reads a collection in several requests that all see one version: snapshot reads (`read` in state/state.h).
  *
  * A snapshot answers every query of its kind, and the two below. It is released after the last page of a list, so a list of one
- * page keeps nothing. Members without SKILL_SNAPSHOT_READS reject these two queries as malformed.
+ * page keeps nothing.
  */
 #ifndef COLLECTIONS_EXPORT_H
 #define COLLECTIONS_EXPORT_H

@@ -256,20 +256,6 @@ void hold_clear(struct collection *self)
 	tree_fini(&old);
 }
 
-uint64_t hold_content_needs(const void *self)
-{
-	const struct collection *collection = self;
-	struct tree_cursor cursor = tree_seek(&collection->holds, 0);
-	const struct tree_entry *entry;
-
-	if (collection->shape.kind == COLLECTION_PQUEUE && collection->due.root != NULL)
-		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
-	while ((entry = tree_next(&cursor)) != NULL)
-		if (tree_entry_value(entry).data[0] > LEASE_QUEUED)
-			return SKILL_HOLDING | SKILL_JOBS;
-	return collection->holds.root != NULL || collection->due.root != NULL ? SKILL_HOLDING : 0;
-}
-
 bool hold_takes_out(const struct collection *self, struct bytes key)
 {
 	struct lease lease;

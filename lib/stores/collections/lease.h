@@ -13,7 +13,7 @@
  * is removed and pushed again. This covers every command that changes a job, and each of those commands keeps its meaning in
  * every state that an older version can reach.
  *
- * Every member needs SKILL_HOLDING, and SKILL_JOBS where noted. Leases and TTLs that have ended leave no trace in the content,
+ * Leases and TTLs that have ended leave no trace in the content,
  * the hash or the snapshots.
  */
 #ifndef COLLECTIONS_LEASE_H
@@ -74,7 +74,7 @@ struct lease_put {
 	bool absent;
 };
 void lease_put(struct buffer *out, const struct lease_put *put);
-/* set, with SKILL_JOBS: adds the element and one more lease on it. is_reacquire: the holder has lost an earlier lease; then the
+/* set: adds the element and one more lease on it. is_reacquire: the holder has lost an earlier lease; then the
  * outcome is MISMATCH if the element is present without any lease. FULL: it has LEASE_SHARED_MAX leases. */
 void lease_join(struct buffer *out, struct bytes key, const struct id *holder, bool is_reacquire);
 void lease_renew(struct buffer *out, struct bytes key, const struct id *holder);
@@ -84,9 +84,9 @@ void lease_end(struct buffer *out, struct bytes key, const struct id *holder);
 
 /* map, set: puts an entry that expires after `ttl` msec of the store's time, unless it is written again first. */
 void lease_put_ttl(struct buffer *out, struct bytes key, struct bytes value, uint64_t ttl);
-/* map, set, a query; the member needs SKILL_RESTORE. DONE; count: msec left, or 0 without a TTL. NOTHING: no such key. */
+/* map, set, a query. DONE; count: msec left, or 0 without a TTL. NOTHING: no such key. */
 void lease_get_ttl(struct buffer *out, struct bytes key);
-/* With SKILL_JOBS: wraps a command of map_wire.h or set_wire.h, and has its result. Each key that the command writes gets this
+/* Wraps a command of map_wire.h or set_wire.h, and has its result. Each key that the command writes gets this
  * TTL in msec. With LEASE_KEEP_LIFETIME, the key keeps its TTL or lease instead. */
 #define LEASE_KEEP_LIFETIME 0
 void lease_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command);
@@ -101,7 +101,7 @@ struct lease_take {
 	struct bytes host;
 };
 void lease_take(struct buffer *out, const struct lease_take *take);
-/* Like lease_take, but makes a claim; needs SKILL_JOBS. Never LARGE: a job that does not fit the result is left out, and
+/* Like lease_take, but makes a claim. Never LARGE: a job that does not fit the result is left out, and
  * lease_get_claimed reads it. last_key: break ties at the highest priority by the highest key, as pqueue_take_max does.
  * With tries_max, a claim that expires without any renewal is no attempt, because its result may never have reached the worker.
  * So the worker must renew it before it starts the job. */
@@ -112,17 +112,16 @@ void lease_get_claimed(struct buffer *out, const struct id *holder);
  * It has ended now, and the changed job, if there is one, is in the queue. If the holder's claim has expired and the job has
  * failed for that reason, `undone` queues it again; the outcome is still NOTHING. */
 void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, bool undone);
-/* Like lease_requeue for an attempt that counts. If the job fails, it keeps the exit status. Needs SKILL_JOB_STAMPS. */
+/* Like lease_requeue for an attempt that counts. If the job fails, it keeps the exit status. */
 void lease_fail(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, uint8_t status);
 
 /* pqueue, a query: lists the ACTIVE, BACKOFF and delayed jobs, or the FAILED ones. after: the previous page's last key;
  * empty: from the start. DONE with one value, a sequence (sequence.h) with five items per job: priority, key, value, host, and
  * tries as a u64 in stored form. count: 1 if there are more. */
 void lease_list(struct buffer *out, bool failed, struct bytes after);
-/* Like lease_list, but continues after the empty key. Needs SKILL_JOBS. */
+/* Like lease_list, but continues after the empty key. */
 void lease_list_after_empty(struct buffer *out, bool failed);
-/* Like lease_list for FAILED jobs, with a sixth item: a u64 for lease_failure_unpack. after: NULL for the first page. The
- * member needs SKILL_JOB_STAMPS. */
+/* Like lease_list for FAILED jobs, with a sixth item: a u64 for lease_failure_unpack. after: NULL for the first page. */
 void lease_list_failures(struct buffer *out, const struct bytes *after);
 
 #endif

@@ -158,11 +158,6 @@ void map_apply_revised(struct call *call)
 	apply_steps(call, true);
 }
 
-static uint64_t needs(uint64_t op)
-{
-	return op == MAP_TRANSACTION ? SKILL_TRANSACTIONS : 0;
-}
-
 static command_function *const commands[] = {
 	[MAP_PUT] = put,
 	[MAP_PUT_MANY] = keyed_put_many,
@@ -179,7 +174,6 @@ const struct kind map_kind = {
 	.commands = commands,
 	.command_count = sizeof commands / sizeof commands[0],
 	.hold_commands = keyed_hold_commands,
-	.needs = needs,
 	.queries = keyed_queries,
 	.query_count = KEYED_REVISION + 1,
 };

@@ -120,8 +120,3 @@ enum error revision_add_item(void *self, struct bytes item)
 	map->base_revision = base;
 	return OK;
 }
-
-uint64_t revision_content_needs(const void *self)
-{
-	return ((const struct collection *)self)->base_revision != 0 ? REVISION_OPS_NEED : staging_content_needs(self);
-}

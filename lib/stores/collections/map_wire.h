@@ -5,7 +5,7 @@
  * in their stored form (type.h).
  *
  * The revision of a key identifies the command that last wrote it. Revisions grow, have 16 digits, and are exact as a double.
- * A map has none until a command or query needs them, which requires SKILL_GATE.
+ * A map has none until a command or query needs them.
  */
 #ifndef COLLECTIONS_MAP_WIRE_H
 #define COLLECTIONS_MAP_WIRE_H
@@ -56,7 +56,6 @@ bool map_step_next(struct bytes *steps, struct map_step *out);
 /*
  * steps: conditions, then changes, which all happen in one moment if all conditions hold. DONE; count: changes that were not there
  * already. MISMATCH; count: how many conditions held before the one that did not, with the present value, if any.
- * Every member needs SKILL_TRANSACTIONS.
  */
 void map_transaction(struct buffer *out, struct bytes steps);
 

@@ -75,12 +75,12 @@ enum error gated_prepare(const void *self, const struct state_proposer *proposer
 	enum error error = pqueue_prepare(self, proposer, command, out);
 	struct buffer wrapped = {0};
 
-	if (error != OK || !(proposer->skills & SKILL_JOB_STAMPS))
+	if (error != OK)
 		return error;
 	if (rule == WORKER_WITHHELD) {
 		buffer_clear(out);
 		pqueue_stamp(out, proposer->wall, bytes_of(NULL, 0));
-	} else if ((proposer->skills & SKILL_GATE) && (rule == WORKER_GATED || pqueue_may_delay_or_evict(queue, command))) {
+	} else if (rule == WORKER_GATED || pqueue_may_delay_or_evict(queue, command)) {
 		pqueue_gated(&wrapped, expiry_has_wall(queue) ? proposer->now + queue->group.latest_ahead : 0,
 			out->size > 0 ? buffer_bytes(out) : command);
 		buffer_fini(out);
@@ -160,9 +160,4 @@ struct id gated_hash(const void *self)
 	digest = id_derive(&digest, bytes_of(suspects.byte, ID_SIZE));
 	bytes_put_be64(evictions, queue->evictions);
 	return id_derive(&digest, bytes_of(evictions, sizeof evictions));
-}
-
-uint64_t gated_content_needs(const void *self)
-{
-	return count_items(self) > 0 || expiry_is_anchored(self) ? JOB_OPS_NEED | SKILL_GATE : serial_content_needs(self);
 }

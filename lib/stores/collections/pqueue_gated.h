@@ -1,5 +1,5 @@
 /*
- * pqueue_gated.h - the rules of a pqueue that need SKILL_GATE.
+ * pqueue_gated.h - the rules of a pqueue that feature level 1 added.
  *
  * Clients send the same commands to every version. The member that accepts one wraps it only if one of these rules applies:
  *

@@ -1,11 +1,11 @@
 /*
  * pqueue_intake.h - conditional pushes, jobs with generated keys, and the report of what they have stored and evicted.
  *
- * Every member needs SKILL_JOB_STAMPS. A member that accepts a plain push for a queue with a capacity then wraps it in
- * pqueue_push_with, so that its client gets a report too.
+ * A member that accepts a plain push for a queue with a capacity wraps it in pqueue_push_with, so that its client gets a
+ * report too.
  *
- * The outcome is DONE if any job was stored. Otherwise it is MISMATCH if PQUEUE_ABSENT_OR_EQUAL refused any, FULL if the capacity
- * refused any, or else NOTHING.
+ * The outcome is DONE if any job was stored. Otherwise it is MISMATCH if PQUEUE_ABSENT_OR_EQUAL refused any, FULL if the
+ * capacity refused any, or else NOTHING.
  */
 #ifndef COLLECTIONS_PQUEUE_INTAKE_H
 #define COLLECTIONS_PQUEUE_INTAKE_H

@@ -101,8 +101,6 @@ enum error pqueue_prepare(const void *self, const struct state_proposer *propose
 	/* A worker of the other history may still run the same job. */
 	if (grants_lease(op) && proposer->since_rival < LEASE_DURATION)
 		return ERROR_BUSY;
-	if (!(proposer->skills & SKILL_JOB_STAMPS))
-		return OK;
 	if (takes_stamp(op))
 		pqueue_stamp(out, proposer->wall, command);
 	else if (pqueue_is_push(op) && queue->shape.capacity > 0)
@@ -166,9 +164,4 @@ struct id serial_hash(const void *self)
 	digest = id_hash(buffer_bytes(&all));
 	buffer_fini(&all);
 	return digest;
-}
-
-uint64_t serial_content_needs(const void *self)
-{
-	return ((const struct collection *)self)->serial != 0 ? JOB_OPS_NEED : staging_content_needs(self);
 }

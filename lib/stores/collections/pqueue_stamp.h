@@ -2,7 +2,7 @@
  * pqueue_stamp.h - the wall clock in a pqueue: fencing tokens, the keys of added jobs, and the time of a failure.
  *
  * A state has no clock. So the member that accepts such a command wraps it in a stamp with its own time (`prepare` in
- * state/state.h), once every member has SKILL_JOB_STAMPS. Workers of every version therefore get the same kind of token.
+ * state/state.h).
  *
  * Tokens and keys are serial numbers from one counter, which each stamp raises to its time in microseconds. The counter never
  * falls within a history, whatever the clocks do. A history that replaces another continues above it, unless its clock is

@@ -33,13 +33,13 @@ struct pqueue_job_state {
 /* Appends a job to the argument of pqueue_push_jobs. */
 void pqueue_job_put(struct buffer *jobs, const struct pqueue_entry *entry, const struct pqueue_job_state *state);
 /*
- * Like pqueue_push_many, but sets the state of each job. Every member needs SKILL_RESTORE. A job that replaces a claimed one
+ * Like pqueue_push_many, but sets the state of each job. A job that replaces a claimed one
  * (lease.h) gets only its delay, because the claim must end first. Changing a job's priority or value keeps the delay.
  */
 void pqueue_push_jobs(struct buffer *out, struct bytes jobs);
 /*
  * Queues those of the jobs that are marked as failed, with no attempts counted, and leaves all others alone. keys: a sequence.
- * count: jobs that were queued. Every member needs SKILL_RESTORE.
+ * count: jobs that were queued.
  */
 void pqueue_retry(struct buffer *out, struct bytes keys);
 

@@ -471,13 +471,6 @@ uint64_t staging_size(const struct staging *staging)
 	return staging != NULL ? collection_size(staging->hidden.self) : 0;
 }
 
-uint64_t staging_content_needs(const void *self)
-{
-	const struct collection *collection = self;
-
-	return collection->staging != NULL ? SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE : hold_content_needs(self);
-}
-
 bool staging_due(void *self, msec now, struct buffer *command)
 {
 	struct staging *staging = ((struct collection *)self)->staging;

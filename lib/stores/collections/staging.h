@@ -9,7 +9,7 @@
  * COMMIT drops the entries that were saved under a lease, queues the jobs that were running, and restarts the remaining TTLs.
  *
  * Every command may be repeated, so a client resends it after a failover. To answer a repeated COMMIT, the empty staging area
- * stays until END. It is replicated state: snapshots and the hash include it. Every member needs SKILL_RESTORE.
+ * stays until END. It is replicated state: snapshots and the hash include it.
  */
 #ifndef COLLECTIONS_STAGING_H
 #define COLLECTIONS_STAGING_H

@@ -33,7 +33,7 @@ struct lock_client_options {
 	struct id owner;     /* random id of this client */
 	uint64_t token;      /* lowest fencing token: above all earlier ones of this host, and at least its wall clock */
 	msec grace;          /* how long the command may outlive the lease */
-	msec lease;          /* replaces LOCK_CLIENT_LEASE, and needs SKILL_GATE; 0: it does not. See lease_span */
+	msec lease;          /* replaces LOCK_CLIENT_LEASE; 0: it does not. See lease_span */
 	bool is_try;         /* fail instead of queueing */
 };
 

@@ -34,14 +34,14 @@ struct lock_listed {
 	uint64_t age; /* msec for which the server has seen this grant, at least 1; 0: unknown */
 };
 
-/* The query is an empty array, and needs SKILL_LOCK_LIST. Its answer is an array with one item for each held lock. */
+/* The query is an empty array. Its answer is an array with one item for each held lock. */
 void lock_list_encode_query(struct buffer *out);
-/* The query [true] needs SKILL_CERTIFIED_NAMES. An item of its answer ends with the note, if there is one. */
+/* An item of the answer to [true] ends with the note, if there is one. */
 void lock_list_encode_certified_query(struct buffer *out);
-/* The query [has_notes, true] needs SKILL_GATE of the server. Each item has a note, which may be empty, and the age. */
+/* In the answer to [has_notes, true], each item has a note, which may be empty, and the age. */
 void lock_list_encode_timed_query(bool has_notes, struct buffer *out);
 /*
- * The query [0] needs SKILL_V0_6, and lists the locks in a grace period instead. In its items, `holder` is the expired holder
+ * The query [0] lists the locks in a grace period instead. In its items, `holder` is the expired holder
  * or zero, `token` is 0, and `age` is the length of the period.
  */
 #define LOCK_LIST_GRACE_QUERY bytes_of("\x81\x00", 2)

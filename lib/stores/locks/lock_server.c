@@ -5,7 +5,6 @@
 
 #include "consensus/member/group_audit.h"
 #include "consensus/member/group_role.h"
-#include "core/wire/skill.h"
 #include "core/wire/cbor.h"
 
 #define RETRY_DELAY 250   /* msec after a pause was refused */
@@ -17,11 +16,6 @@ static void propose(struct lock_server *server, msec now, struct group *group, c
 	lock_command_encode(command, &encoded);
 	group_propose(group, now, ++server->ticket, buffer_bytes(&encoded));
 	buffer_fini(&encoded);
-}
-
-static bool all_are_capable(const struct group *group)
-{
-	return (group_capabilities(group) & SKILL_LOCK_SERVERS) != 0;
 }
 
 static bool owes_pause(const struct lock_server *server)
@@ -103,7 +97,7 @@ static void settle_token(struct lock_server *server, msec now, const struct grou
 	struct lock_carryover *owed = &server->record.owed;
 
 	server->has_raised_token = false;
-	if (!all_are_capable(group) || !has_holder_up_to(group, owed->token)) {
+	if (!has_holder_up_to(group, owed->token)) {
 		settle_pause(server);
 		return;
 	}
@@ -112,10 +106,10 @@ static void settle_token(struct lock_server *server, msec now, const struct grou
 	server->pause_first = server->pause_last = 0;
 }
 
-/* Time does not end a command with an endless grace, so that pause stays owed for as long as it can be proposed. */
-static msec waived_at(const struct lock_server *server, const struct group *group)
+/* Time does not end a command with an endless grace, so that pause stays owed. */
+static msec waived_at(const struct lock_server *server)
 {
-	if (!owes_pause(server) || (server->record.owed.endless.size > 0 && all_are_capable(group)))
+	if (!owes_pause(server) || server->record.owed.endless.size > 0)
 		return MSEC_NEVER;
 	return server->safe_at;
 }
@@ -125,10 +119,10 @@ static msec pause_due_at(const struct lock_server *server, const struct group *g
 	struct group_role role = group_role(group);
 	bool may_propose = owes_anything(server) && server->pause_first == 0 && role.is_online && role.has_entries;
 
-	return may_propose && (!owes_pause(server) || all_are_capable(group)) ? server->propose_at : MSEC_NEVER;
+	return may_propose ? server->propose_at : MSEC_NEVER;
 }
 
-/* Acquires and releases the lock with the empty name, which no client uses. Older versions support both commands. */
+/* Acquires and releases the lock with the empty name, which no client uses. */
 static void propose_token(struct lock_server *server, msec now, struct group *group, uint64_t token)
 {
 	propose(server, now, group, &(struct lock_command){.verb = LOCK_RENEW, .token_min = token});
@@ -185,7 +179,7 @@ static enum preference preference_of(const struct lock_server *server, const str
 /* A command starts only after a renewal. The log proves that there was none, unless it may have lost entries. */
 static bool can_revoke(const struct lock_server *server, const struct group *group)
 {
-	return !owes_pause(server) && group_audit_is_cleared(group) && (group_capabilities(group) & SKILL_V0_6) != 0;
+	return !owes_pause(server) && group_audit_is_cleared(group);
 }
 
 static bool lead(struct lock_server *server, msec now, struct group *group)
@@ -217,7 +211,7 @@ bool lock_server_turn(struct lock_server *server, msec now, struct group *group)
 	observe(server, group, &role);
 	if (server->has_raised_token)
 		settle_token(server, now, group);
-	if (now >= waived_at(server, group))
+	if (now >= waived_at(server))
 		waive_pause(server);
 	preference = preference_of(server, &role);
 	if (preference != role.preference) {
@@ -238,7 +232,7 @@ bool lock_server_turn(struct lock_server *server, msec now, struct group *group)
 
 msec lock_server_deadline(const struct lock_server *server, const struct group *group)
 {
-	msec at = msec_min(server->leave_by, msec_min(waived_at(server, group), pause_due_at(server, group)));
+	msec at = msec_min(server->leave_by, msec_min(waived_at(server), pause_due_at(server, group)));
 
 	return group_leads(group) ? msec_min(at, lock_clock_deadline(&server->clock, group_state(group))) : at;
 }
@@ -273,10 +267,7 @@ static void enable_audit(const struct lock_server *server, struct group *group)
 	struct buffer pause = {0};
 
 	lock_command_encode(&(struct lock_command){.verb = LOCK_PAUSE, .grace = LOCK_GRACE_DEFAULT}, &pause);
-	group_audit_enable(group,
-		&(struct group_audit_options){.is_sure = server->is_sure,
-			.remedy = buffer_bytes(&pause),
-			.harmless_after = lock_clock_pause(LOCK_GRACE_DEFAULT)});
+	group_audit_enable(group, &(struct group_audit_options){.is_sure = server->is_sure, .remedy = buffer_bytes(&pause)});
 	buffer_fini(&pause);
 }
 
@@ -327,7 +318,7 @@ void lock_server_resume(struct lock_server *server, msec now, bool has_rival)
 
 bool lock_server_stop(struct lock_server *server, msec now, struct group *group)
 {
-	if (!lock_server_is_permanent(server) && group_role(group).has_entries && all_are_capable(group))
+	if (!lock_server_is_permanent(server) && group_role(group).has_entries)
 		lock_server_retire(server, now, group);
 	return server->is_leaving;
 }

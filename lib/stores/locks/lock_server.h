@@ -8,10 +8,9 @@
  * A server that moves to another history owes a pause, unless the old history certainly had no holder. Until the pause is
  * committed, the server is an observer: it refuses the commands of lock clients, and they do not count it (lock_trust.h).
  * A client trusts a history only if most of its named servers are in it. So before a client can trust the new history, a server
- * that made it trust the old one has paused the new one. If older members prevent the pause, the server stays an observer for
- * as long as the pause would have lasted. Where no pause is committed, the server raises the new history's fencing token to
- * that of the old one instead, and is an observer until then. If the new history then has a holder with a lower token, the
- * server owes a pause after all.
+ * that made it trust the old one has paused the new one. A pause that is not committed within its own length is waived.
+ * Where no pause is committed, the server raises the new history's fencing token to that of the old one instead, and is an
+ * observer until then. If the new history then has a holder with a lower token, the server owes a pause after all.
  *
  * A new leader also pauses if a voter's disk may have been rolled back (group_audit.h). The owner stores a mark before the
  * server votes, and removes it at a clean stop if `is_sure` is set.
@@ -70,8 +69,7 @@ bool lock_server_on_fact(struct lock_server *server, msec now, const struct grou
 bool lock_server_turn(struct lock_server *server, msec now, struct group *group);
 msec lock_server_deadline(const struct lock_server *server, const struct group *group);
 
-/* Begins a graceful stop. Returns true if the server leaves the group first: the owner then runs until GROUP_LEFT or leave_by.
- * A visitor keeps its vote while any member has an older version, which cannot report the peers that it names. */
+/* Begins a graceful stop. Returns true if the server leaves the group first: the owner then runs until GROUP_LEFT or leave_by. */
 bool lock_server_stop(struct lock_server *server, msec now, struct group *group);
 /* Leaves the group at an operator's request, even if permanent. The owner continues as after lock_server_stop. */
 void lock_server_retire(struct lock_server *server, msec now, struct group *group);

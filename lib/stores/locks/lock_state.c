@@ -476,7 +476,7 @@ static uint64_t needs(const void *self, struct bytes command)
 		return 0;
 	if (read.verb == LOCK_REVOKE)
 		return SKILL_V0_6;
-	return read.span > 0 ? SKILL_GATE : read.verb >= LOCK_PAUSE ? SKILL_LOCK_SERVERS : 0;
+	return read.span > 0 ? SKILL_GATE : 0;
 }
 
 static bool acquires_lease(struct bytes command)
@@ -485,16 +485,6 @@ static bool acquires_lease(struct bytes command)
 
 	return lock_command_decode(command, &read) == OK &&
 		(read.verb == LOCK_ACQUIRE || read.verb == LOCK_TRY || read.verb == LOCK_RENEW);
-}
-
-static uint64_t content_needs(const void *self)
-{
-	const struct locks *locks = self;
-	uint64_t skills = locks->pause.number != 0 ? SKILL_LOCK_SERVERS : 0;
-
-	for (size_t i = 0; i < locks->count; i++)
-		skills |= locks->lock[i].span > 0 ? SKILL_GATE : 0;
-	return skills;
 }
 
 /* ---- waits that have passed ---- */
@@ -782,7 +772,7 @@ static void figures(const void *self, struct state_figures *out)
 static const struct state_ops ops = {.signature = signature, .apply = apply, .query = query, .freeze = freeze, .items = items,
 	.overhead = overhead,
 	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free, .needs = needs, .acquires_lease = acquires_lease,
-	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle, .figures = figures, .set_time = set_time};
+	.due = due, .due_at = due_at, .idle = idle, .figures = figures, .set_time = set_time};
 
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out)
 {

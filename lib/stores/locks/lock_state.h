@@ -40,11 +40,11 @@ enum lock_verb {
 	/*
 	 * Grants nothing until LOCK_RESUME, empties all queues, and treats every holder as expired. grace: the longest that
 	 * is known of the other history. token_min: its greatest token. name, unless empty: a lock whose wait becomes
-	 * endless. This verb and the next need SKILL_LOCK_SERVERS.
+	 * endless.
 	 */
 	LOCK_PAUSE,
 	LOCK_RESUME,       /* ends the pause whose number is in `renewals` */
-	/* Removes the holder if it has never renewed. Its command has not started, so its grace is ignored. Needs SKILL_V0_6. */
+	/* Removes the holder if it has never renewed. Its command has not started, so its grace is ignored. */
 	LOCK_REVOKE
 };
 
@@ -55,7 +55,7 @@ struct lock_command {
 	uint64_t token_min;        /* ACQUIRE, TRY: the token is at least this; the owner's wall clock in msec */
 	uint64_t grace;            /* ACQUIRE, TRY: msec for which the owner's work may outlive its right; RENEW: raises it */
 	uint64_t renewals;         /* EXPIRE: seen; RELEASE: not 0 if an expired holder's work was not waited for */
-	uint32_t span;             /* RENEW: msec without a renewal until the holder expires; 0: the default. Needs SKILL_GATE */
+	uint32_t span;             /* RENEW: msec without a renewal until the holder expires; 0: the default */
 };
 
 /* The result of every command, and the answer to a query for a name: how the lock stands afterwards. */

@@ -149,23 +149,6 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 	return command.kind == STREAM_DECLARE ? SKILL_GATE : 0;
 }
 
-/* A mark without a name is invalid, and so is a checkpoint without a version. */
-void stream_command_probe(uint64_t marker, struct buffer *out)
-{
-	struct buffer filter = {0}, checkpoint = {0};
-	enum error error = criteria_encode(&(struct criterion){CRITERION_NOT_EQUAL, .path = bytes_of_text("a")}, 1, &filter);
-
-	ASSERT(error == OK && (marker == SKILL_V0_6 || marker == SKILL_V0_7));
-	checkpoint_encode(&(struct group_checkpoint){.criteria = buffer_bytes(&filter)}, &checkpoint);
-	if (marker == SKILL_V0_6)
-		stream_command_encode(&(struct stream_command){.kind = STREAM_SET_MARK}, out);
-	else
-		stream_command_encode(&(struct stream_command){.kind = STREAM_PUT_GROUP, .bytes = buffer_bytes(&checkpoint)},
-			out);
-	buffer_fini(&filter);
-	buffer_fini(&checkpoint);
-}
-
 bool stream_command_needs_serve(struct bytes encoded)
 {
 	struct stream_command command;

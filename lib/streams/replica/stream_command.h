@@ -8,9 +8,8 @@
  * means that the stream is starting or being restored. The publisher can retry after both.
  *
  * A client may compress the batches of APPEND, APPEND_NUMBERED and RESTORE_PAGE. The replica that admits the command refuses
- * a bad frame with ERROR_MALFORMED. It then sets `is_verified`, or decompresses the batches if the gate of 0.6 is closed.
- * Version 0.5 does neither, and every version applies such a command as STREAM_INVALID. A compressed batch also has that result
- * if the stream has a part of it, because applying a command never decompresses. In both cases the client resends it plain.
+ * a bad frame with ERROR_MALFORMED. It then sets `is_verified`. An unverified one, as in the logs of 0.5, is STREAM_INVALID.
+ * So is a compressed batch of which the stream has a part, because applying a command never decompresses. The client resends it plain.
  */
 #ifndef REPLICATED_STREAM_COMMAND_H
 #define REPLICATED_STREAM_COMMAND_H
@@ -107,8 +106,6 @@ MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_
 bool stream_command_has_compressed(const struct stream_command *command);
 /* As `needs` of state/state.h. */
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded);
-/* Appends a command that needs this marker, SKILL_V0_6 or SKILL_V0_7, and has no effect. */
-void stream_command_probe(uint64_t marker, struct buffer *out);
 bool stream_command_needs_serve(struct bytes encoded);
 bool stream_command_needs_work(struct bytes encoded);
 

@@ -26,7 +26,7 @@ enum stream_query_kind {
 	 * deleted. ERROR_STREAM_NOT_FOUND: no replica has it. The batches are plain, unless the id is STREAM_QUERY_AS_STORED.
 	 */
 	STREAM_QUERY_RECORDS,
-	/* id: a stream_mark_key; zero: all. Answer: struct stream_marks. ERROR_BUSY during a restore. Needs SKILL_V0_6. */
+	/* id: a stream_mark_key; zero: all. Answer: struct stream_marks. ERROR_BUSY during a restore. */
 	STREAM_QUERY_MARKS
 };
 

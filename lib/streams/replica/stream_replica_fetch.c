@@ -236,9 +236,6 @@ static void answer_peer(struct stream_replica *replica, const struct record_fetc
 		(void)stream_page_clip(page, (struct range){fetch->offset, proven_end}, &clipped);
 		page = buffer_bytes(&clipped);
 	}
-	/* The group excludes an older peer before it stores a compressed batch, but that peer may still send requests. */
-	if (stream_page_has_compressed(page) && !group_annex_peer_has(replica->options.group, &fetch->requester, SKILL_V0_6))
-		page.size = 0;
 	if (outcome == FETCH_READ && page.size > 0)
 		answer = (struct stream_peer_message){STREAM_PEER_PAGE, .page = page};
 	else if (outcome == FETCH_MISSING && lost.first == fetch->offset)

@@ -31,16 +31,15 @@ static bool decompress(struct stream_command *command, struct buffer *plain)
 	return true;
 }
 
-static enum error verify(const struct stream_command *command, uint64_t skills, struct buffer *out)
+static enum error verify(const struct stream_command *command, struct buffer *out)
 {
 	struct stream_command verified = *command, plain = *command;
 	struct buffer room = {0};
 	bool is_intact = decompress(&plain, &room);
 
 	verified.is_verified = true;
-	plain.is_verified = false;
 	if (is_intact)
-		stream_command_encode(skills & SKILL_V0_6 ? &verified : &plain, out);
+		stream_command_encode(&verified, out);
 	buffer_fini(&room);
 	return is_intact ? OK : ERROR_MALFORMED;
 }
@@ -63,7 +62,7 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 	command.batch.written = stream_extents_date(&state->summary.extents, state->summary.retention,
 		msec_max(0, proposer->now + state->gate.clock_ahead));
 	if (stream_command_has_compressed(&command))
-		return verify(&command, proposer->skills, out);
+		return verify(&command, out);
 	if (is_append)
 		stream_command_encode(&command, out);
 	return OK;
@@ -167,13 +166,6 @@ static uint64_t count(const void *self)
 	return (state->summary.extents.next > 0) + state->publishers.count + state->groups.count + state->marks.count;
 }
 
-static uint64_t content_needs(const void *self)
-{
-	const struct stream_state *state = self;
-
-	return state->marks.count > 0 ? SKILL_V0_6 : 0;
-}
-
 static void figures(const void *self, struct state_figures *out)
 {
 	const struct stream_state *state = self;
@@ -191,7 +183,6 @@ static void free_state(void *self)
 
 static const struct state_ops ops = {.signature = signature,
 	.needs = stream_command_capabilities,
-	.content_needs = content_needs,
 	.prepare = prepare,
 	.apply = stream_state_apply,
 	.query = answer_query,

@@ -58,8 +58,6 @@ struct stream_summary *stream_state_decode_summary(struct bytes item);
 void stream_state_free_summary(struct stream_summary *summary); /* a decoded one; accepts NULL */
 /* The capabilities that the consumer groups and the marks among the items of STREAM_RESTORE_ITEMS need. */
 uint64_t stream_state_items_needs(struct bytes items);
-/* Appends those items with the default mode for each group, as version 0.4 can read them. */
-void stream_state_items_drop_modes(struct bytes items, struct buffer *out);
 
 void stream_state_set_gate(const struct state *state, struct stream_gate gate);
 /* Returns whether a spool has queried this replica, since the last call, while it holds back for a restore. */

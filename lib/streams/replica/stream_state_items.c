@@ -171,31 +171,6 @@ uint64_t stream_state_items_needs(struct bytes items)
 	return needs;
 }
 
-void stream_state_items_drop_modes(struct bytes items, struct buffer *out)
-{
-	struct group_checkpoint checkpoint;
-	struct stream_checkpoint group;
-	struct bytes item;
-
-	while (cbor_bytes_next(&items, &item)) {
-		struct buffer encoded = {0}, changed = {0};
-
-		if (is_group(item, &group) && checkpoint_has_mode(group.bytes) &&
-			checkpoint_decode(group.bytes, &checkpoint) == OK) {
-			checkpoint.mode = (struct group_mode){.order = ORDER_NONE};
-			checkpoint_encode(&checkpoint, &encoded);
-			checkpoint_records_fini(&checkpoint.records);
-			group.bytes = buffer_bytes(&encoded);
-			*buffer_extend(&changed, 1) = STREAM_ITEM_GROUP;
-			stream_checkpoint_encode(&group, &changed);
-			item = buffer_bytes(&changed);
-		}
-		cbor_put_bytes(out, item);
-		buffer_fini(&encoded);
-		buffer_fini(&changed);
-	}
-}
-
 /* ---- marks ---- */
 
 uint64_t stream_state_mark(const struct stream_state *state, struct bytes name)

@@ -19,7 +19,7 @@ static const char *const kinds[] = {"map", "vec", "set", "cell", "once", "pqueue
 static void compare(const char *kind, uint64_t seed)
 {
 	struct workload *workload = workload_draw(seed, kind, 20);
-	struct state state = workload_state(workload, UINT64_MAX);
+	struct state state = workload_state(workload, WORKLOAD_UNIFORM);
 	struct linear_report report;
 	uint64_t position = 0;
 	int64_t now = 0;

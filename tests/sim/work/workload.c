@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "tests/sim/work/work.h"
+#include "core/wire/level.h"
 
 #define LINEAGES_MAX 64
 #define NAME_SIZE 8
@@ -280,7 +281,7 @@ void workload_query(struct workload *workload, struct rng *rng, size_t lineage, 
 struct named {
 	struct state inner;
 	struct workload *workload;
-	uint64_t skills;
+	enum workload_version version;
 };
 
 struct named_frozen {
@@ -295,20 +296,20 @@ static void signature(const void *self, struct buffer *out)
 	named->inner.ops->signature(named->inner.self, out);
 }
 
+static bool is_new(const struct named *named, struct bytes command)
+{
+	return named->version != WORKLOAD_UNIFORM && command.size >= NAME_SIZE && (bytes_get_be64(command.data) & (DUE | 7)) == 7;
+}
+
 static uint64_t needs(const void *self, struct bytes command)
 {
 	const struct named *named = self;
 
 	if (command.size < NAME_SIZE)
 		return 0;
+	if (is_new(named, command))
+		return level_markers(level_latest());
 	return named->inner.ops->needs(named->inner.self, bytes_of(command.data + NAME_SIZE, command.size - NAME_SIZE));
-}
-
-static uint64_t content_needs(const void *self)
-{
-	const struct named *named = self;
-
-	return named->inner.ops->content_needs(named->inner.self);
 }
 
 static void apply(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
@@ -320,7 +321,7 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 
 	if (command.size < NAME_SIZE)
 		return;
-	if ((needs(self, command) & ~named->skills) != 0)
+	if (named->version == WORKLOAD_PREVIOUS && level_needed(needs(self, command)) == level_latest())
 		inner = bytes_of(unknown, sizeof(unknown));
 	named->inner.ops->apply(named->inner.self, moment, inner, result, changes);
 }
@@ -426,15 +427,15 @@ static void release(void *self)
 	memory_free(named);
 }
 
-static const struct state_ops ops = {.signature = signature, .needs = needs, .content_needs = content_needs,
+static const struct state_ops ops = {.signature = signature, .needs = needs,
 	.apply = apply, .due = due, .due_at = due_at, .idle = idle, .query = query, .freeze = freeze,
 	.items = items, .forget = forget, .thaw = thaw, .clear = clear, .restore = restore, .hash = hash, .free = release};
 
-struct state workload_state(struct workload *workload, uint64_t skills)
+struct state workload_state(struct workload *workload, enum workload_version version)
 {
 	struct named *named = memory_new(sizeof(*named));
 
-	*named = (struct named){collection_new(&workload->shape.shape), workload, skills};
+	*named = (struct named){collection_new(&workload->shape.shape), workload, version};
 	return (struct state){&ops, named};
 }
 
@@ -442,7 +443,7 @@ struct state workload_state_at(struct workload *workload, size_t lineage, uint64
 {
 	struct work_content content = content_at(workload, lineage, position);
 	bool vec = workload->shape.shape.kind == COLLECTION_VEC;
-	struct state state = workload_state(workload, UINT64_MAX);
+	struct state state = workload_state(workload, WORKLOAD_UNIFORM);
 	struct buffer command = {0}, result = {0};
 
 	for (size_t i = 0; i < content.count; i++) {

@@ -31,11 +31,10 @@ void workload_follow(struct workload *workload, const int64_t *now);
 void workload_free(struct workload *workload);               /* NULL is fine */
 const char *workload_name(const struct workload *workload);  /* "pqueue"; NULL: "cells" */
 
-/*
- * An empty replica; released by its ops. skills: what its release understands (wire/skill.h); commands of later ones mean nothing to
- * it.
- */
-struct state workload_state(struct workload *workload, uint64_t skills);
+/* Where versions are mixed, every eighth command counts as new in the latest one. A replica of the previous one ignores it. */
+enum workload_version { WORKLOAD_UNIFORM, WORKLOAD_PREVIOUS, WORKLOAD_LATEST };
+/* An empty replica; released by its ops. */
+struct state workload_state(struct workload *workload, enum workload_version version);
 /* The same with the content after `position` commands of a lineage (a small number). */
 struct state workload_state_at(struct workload *workload, size_t lineage, uint64_t position);
 

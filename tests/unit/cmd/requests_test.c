@@ -96,12 +96,12 @@ static const char *option(char **word, size_t *count, const char *name, bool is_
 	return NULL;
 }
 
-/* Version 0.4 commits a command that it does not know, so only the client can withhold a gated one. */
+/* The previous version commits a command that it does not know, so only the client can withhold a gated one. */
 static void check_capabilities(const struct verb_call *call, struct bytes command)
 {
 	struct state state = collection_new(call->shape);
 
-	if (call->verb->writes && (state.ops->needs(state.self, command) & ~level_capabilities(0) & ~verb_capabilities(call)))
+	if (call->verb->writes && (state.ops->needs(state.self, command) & ~SKILLS_OF_0_7 & ~verb_capabilities(call)))
 		fail_msg("verb_capabilities lacks a capability of %s", call->verb->row.name);
 	state.ops->free(state.self);
 }

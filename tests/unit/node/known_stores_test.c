@@ -89,7 +89,7 @@ static void put_origin(struct catalog *catalog, unsigned number, struct version 
 	const struct id group = id_hash(bytes_of_text("stream s")), note = id_derive(&group, bytes_of_text("origin"));
 	struct card card = fake_card(number, version.start, version.update);
 
-	card.skills = SKILL_RELAYING | SKILL_POSTS | SKILL_DURABLE;
+	card.skills = SKILL_RELAYING | SKILL_DURABLE;
 	card_set_host(&card, "web1");
 	id_set_add(&card.groups, &group);
 	card_set_name(&card, &group, "stream s");
@@ -266,37 +266,12 @@ static void a_goodbye_hides_no_failure_of_its_run(void **state)
 	relay_catalog_free(catalog);
 }
 
-static void a_producer_of_an_older_version_can_vanish(void **state)
-{
-	struct catalog *catalog = relay_catalog_new();
-	const struct keypair pair = fake_pair(1);
-	struct card card = fake_card(1, 1, 2);
-	struct known_stores known = {0};
-
-	(void)state;
-	id_set_add(&card.streams, &(struct id){{1}});
-	struct entry *entry = entry_sign(&card, &pair, &fake_crypto);
-
-	assert_true(catalog_is_news(catalog_put(catalog, 0, entry)));
-	catalog_set_wall(catalog, 0, 1000);
-	known_stores_observe(&known, known.scan_at, catalog);
-	catalog_forget(catalog, 0, &pair.public_key);
-	known_stores_observe(&known, known.scan_at, catalog);
-	assert_int_equal(known.stores.count, 1);
-	assert_int_equal(((const struct seen_store *)known.stores.slot[0].value)->fate, FATE_VANISHED);
-	entry_drop(entry);
-	card_fini(&card);
-	known_stores_fini(&known);
-	relay_catalog_free(catalog);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_sole_voter_that_starts_below_its_commit_index_was_rolled_back),
 		cmocka_unit_test(a_goodbye_hides_no_failure_of_its_run),
 		cmocka_unit_test(only_later_data_after_a_restart_replaces_a_store),
-		cmocka_unit_test(a_producer_of_an_older_version_can_vanish),
 		cmocka_unit_test(an_absent_collection_is_remembered_until_it_expires),
 		cmocka_unit_test(only_a_goodbye_makes_a_departure_clean),
 		cmocka_unit_test(a_vanished_store_is_stored_and_never_expires),

@@ -63,7 +63,6 @@ static void only_live_members_of_the_catalog_are_dialled(void **state)
 	catalog_put_self(scene.catalog, 0, own);
 	assert_true(catalog_suspect(scene.catalog, 0, &suspected, &(struct version){.start = 1, .update = 1000}));
 	assert_int_equal(catalog_put(scene.catalog, 0, goodbye), CATALOG_LEFT);
-	enlist(scene.catalog, 4, 0, "192.0.2.1:1", NULL);   /* a version without reports */
 	for (unsigned i = 0; i <= 5; i++)
 		assert_int_equal(request(&scene, 0, 1, i), i == 1 ? RELAY_DEMAND_DIAL : RELAY_DEMAND_REFUSE);
 	assert_int_equal(request(&scene, 0, 2, 1), RELAY_DEMAND_WAIT);

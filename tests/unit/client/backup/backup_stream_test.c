@@ -139,16 +139,12 @@ static void the_forecast_counts_the_bytes_that_the_target_stores(void **unused)
 	for (uint64_t offset = 5; offset < 15; offset++)
 		stream_batch_encode(&(struct stream_batch){offset, 1, .records = bytes_of(record, sizeof record)}, &page);
 	sequence_put(&pages, buffer_bytes(&page));
-	struct saved_stream saved = {.pages = buffer_bytes(&pages), .records = {5, 15}, .source_bytes = 900};
-	struct restore_forecast forecast = backup_stream_forecast(&saved, true, retention, 0);
+	struct saved_stream saved = {.pages = buffer_bytes(&pages), .records = {5, 15}};
+	struct restore_forecast forecast = backup_stream_forecast(&saved, retention, 0);
 
-	assert_true(forecast.bytes < retention.bytes && forecast.deleted == 0 && !forecast.outgrows);
-	forecast = backup_stream_forecast(&saved, false, retention, 0);
-	assert_int_equal(forecast.bytes, 10 * (STREAM_BATCH_OVERHEAD + sizeof record));
-	assert_true(forecast.deleted == 8 && forecast.outgrows);
-	saved.source_bytes = forecast.bytes; /* the source was not compressed either */
-	forecast = backup_stream_forecast(&saved, false, retention, 0);
-	assert_true(forecast.deleted == 8 && !forecast.outgrows);
+	assert_true(forecast.bytes < retention.bytes && forecast.deleted == 0);
+	forecast = backup_stream_forecast(&saved, (struct stream_retention){forecast.bytes / 2, retention.age}, 0);
+	assert_int_equal(forecast.deleted, 5);
 	buffer_fini(&page);
 	buffer_fini(&pages);
 }

@@ -46,7 +46,7 @@ static void hear_statement(struct lineage *lineage, msec now, struct surrender h
 {
 	struct profile profile = confirmed(history);
 
-	assert_non_null(lineage_heard(lineage, now, &profile, LINEAGE_ESTIMATED));
+	assert_non_null(lineage_heard(lineage, now, &profile, 0));
 }
 
 static void the_stronger_one_stays(void **unused)

@@ -3,6 +3,9 @@
  */
 #include "tests/unit/consensus/member/groups_cluster.h"
 
+#include "consensus/member/group_gate.h"
+#include "core/wire/level.h"
+
 #include "core/wire/skill.h"
 
 static struct state_ops versioned_ops;
@@ -11,22 +14,7 @@ static struct state_ops versioned_ops;
 static uint64_t needs(const void *self, struct bytes command)
 {
 	(void)self;
-	return command.size > 0 && command.data[0] == '!' ? SKILL_JOBS : 0;
-}
-
-static uint64_t content_needs(const void *self)
-{
-	void *frozen = versioned_ops.freeze(self);
-	struct buffer items = {0};
-	uint64_t cursor = 0;
-	bool has_new;
-
-	while (versioned_ops.items(frozen, &cursor, 1, &items))
-		;
-	has_new = items.size > 0 && memmem(items.data, items.size, "!new", 4) != NULL;
-	versioned_ops.thaw(frozen);
-	buffer_fini(&items);
-	return has_new ? SKILL_JOBS : 0;
+	return command.size > 0 && command.data[0] == '!' ? SKILL_V0_8 : 0;
 }
 
 static struct state versioned_state(void)
@@ -35,23 +23,27 @@ static struct state versioned_state(void)
 
 	versioned_ops = *state.ops;
 	versioned_ops.needs = needs;
-	versioned_ops.content_needs = content_needs;
 	state.ops = &versioned_ops;
 	return state;
 }
 
+static void start(struct cluster *c, size_t n)
+{
+	cluster_start(c, n);
+	group_gate_set_network_level(c->node[n].group, level_latest());
+}
+
 /* Starts three voters on disk. Node 3 is prepared as an older member, but not started. */
-static void start_three(struct cluster *c, uint64_t third_lacks)
+static void start_three(struct cluster *c)
 {
 	cluster_init_empty(c, 4);
 	c->new_state = versioned_state;
-	c->node[2].lacks = third_lacks;
-	c->node[3].lacks = SKILL_JOBS;
+	c->node[3].lacks = SKILL_V0_8;
 	for (size_t n = 0; n < 3; n++) {
 		c->node[n].durable = true;
 		c->node[n].expect = 3;
 		c->node[n].compact_entries = 20;
-		cluster_start(c, n);
+		start(c, n);
 	}
 	CLUSTER_UNTIL(c, cluster_has_voters(c, 3), 10000);
 }
@@ -67,7 +59,7 @@ static enum error outcome(struct cluster *c, size_t n, const char *command)
 static void restart(struct cluster *c, size_t n)
 {
 	cluster_stop(c, n);
-	cluster_start(c, n);
+	start(c, n);
 }
 
 static void an_older_voter_blocks_new_commands_even_while_it_is_down(void **unused)
@@ -75,20 +67,23 @@ static void an_older_voter_blocks_new_commands_even_while_it_is_down(void **unus
 	struct cluster c;
 
 	(void)unused;
-	start_three(&c, SKILL_JOBS);
+	start_three(&c);
+	c.node[2].lacks = SKILL_V0_8;
+	restart(&c, 2);
+	cluster_run(&c, 2000);
 	assert_int_equal(outcome(&c, 0, "!new"), ERROR_OLDER_MEMBER);
 	assert_int_equal(outcome(&c, 0, "plain"), OK);
 	cluster_stop(&c, 2);
 	assert_int_equal(outcome(&c, 0, "!new"), ERROR_OLDER_MEMBER);
 	restart(&c, 0);
 	assert_int_equal(outcome(&c, 0, "!new"), ERROR_OLDER_MEMBER);
-	assert_int_equal(c.node[0].disk.needs, 0);
+	assert_int_equal(c.node[0].disk.needs, level_markers(level_previous()));
 	c.node[2].lacks = 0;
-	cluster_start(&c, 2);
+	start(&c, 2);
 	assert_int_equal(outcome(&c, 0, "!new"), OK);
 	cluster_run(&c, 200);
 	for (size_t n = 0; n < 3; n++)
-		assert_int_equal(c.node[n].disk.needs, SKILL_JOBS);
+		assert_int_equal(c.node[n].disk.needs, level_markers(level_latest()));
 	cluster_fini(&c);
 }
 
@@ -97,7 +92,7 @@ static void a_capability_in_use_stays_usable_while_a_voter_is_down(void **unused
 	struct cluster c;
 
 	(void)unused;
-	start_three(&c, 0);
+	start_three(&c);
 	assert_int_equal(outcome(&c, 0, "!new"), OK);
 	cluster_run(&c, 200);
 	cluster_stop(&c, 2);
@@ -125,7 +120,7 @@ static void an_older_member_that_joins_later_receives_no_entries(void **unused)
 	struct cluster c;
 
 	(void)unused;
-	start_three(&c, 0);
+	start_three(&c);
 	assert_int_equal(outcome(&c, 0, "!new"), OK);
 	expect_exclusion_until_upgrade(&c);
 	cluster_fini(&c);
@@ -136,7 +131,7 @@ static void an_older_member_that_joins_later_receives_no_snapshot(void **unused)
 	struct cluster c;
 
 	(void)unused;
-	start_three(&c, 0);
+	start_three(&c);
 	assert_int_equal(outcome(&c, 0, "!new"), OK);
 	for (int i = 0; i < 60; i++)
 		assert_int_equal(outcome(&c, 0, "plain"), OK);
@@ -155,11 +150,11 @@ static void an_accepted_command_is_not_sent_to_an_older_leader(void **unused)
 	size_t leader, follower;
 
 	(void)unused;
-	start_three(&c, 0);
+	start_three(&c);
 	leader = cluster_leader(&c);
 	follower = (leader + 1) % 3;
 	ticket = cluster_propose(&c, follower, "!new");
-	group_peer_capabilities(c.node[follower].group, c.now, &c.node[leader].id, ~(uint64_t)SKILL_JOBS);
+	group_peer_capabilities(c.node[follower].group, c.now, &c.node[leader].id, ~(uint64_t)SKILL_V0_8);
 	CLUSTER_UNTIL(&c, c.node[follower].result[ticket].answers == 1, 5000);
 	assert_int_equal(c.node[follower].result[ticket].reason, ERROR_OLDER_MEMBER);
 	assert_int_equal(cluster_times(&c, leader, "!new"), 0);
@@ -175,11 +170,11 @@ static void an_accepted_command_does_not_exclude_a_voter_that_turns_out_older(vo
 		uint64_t ticket;
 		size_t asked, older;
 
-		start_three(&c, 0);
+		start_three(&c);
 		asked = (cluster_leader(&c) + offset) % 3;
 		older = (cluster_leader(&c) + 2) % 3;
 		ticket = cluster_propose(&c, asked, "!new");
-		group_peer_capabilities(c.node[asked].group, c.now, &c.node[older].id, ~(uint64_t)SKILL_JOBS);
+		group_peer_capabilities(c.node[asked].group, c.now, &c.node[older].id, ~(uint64_t)SKILL_V0_8);
 		CLUSTER_UNTIL(&c, c.node[asked].result[ticket].answers == 1, 5000);
 		assert_int_equal(c.node[asked].result[ticket].reason, ERROR_OLDER_MEMBER);
 		assert_int_equal(outcome(&c, older, "plain"), OK);

@@ -427,40 +427,6 @@ static void a_history_without_a_quorum_is_discarded_with_its_observer(void **unu
 	cluster_fini(&c);
 }
 
-static void an_older_version_is_not_told_to_give_way(void **unused)
-{
-	struct cluster c;
-
-	(void)unused;
-	prepare(&c, true);
-	for (size_t n = 0; n < 3; n++)
-		c.node[n].lacks = SKILL_HISTORIES;
-	meet_newcomer(&c, 5, 10);
-	expect_conflict(&c);
-	assert_int_equal(write_at(&c, NEWCOMER), ERROR_FROZEN);
-	assert_int_equal(discard(&c, NEWCOMER, 0), ERROR_OLDER_MEMBER);
-	assert_int_equal(discard(&c, NEWCOMER, NEWCOMER), OK);
-	CLUSTER_UNTIL(&c, are_together(&c, 0, NEWCOMER), 4000);
-	cluster_fini(&c);
-}
-
-static void an_older_newcomer_joins_only_if_it_is_empty(void **unused)
-{
-	struct cluster c;
-
-	(void)unused;
-	for (size_t commands = 0; commands <= 10; commands += 10) {
-		prepare(&c, true);
-		c.node[NEWCOMER].lacks = SKILL_HISTORIES;
-		meet_newcomer(&c, 5, commands);
-		if (commands > 0)
-			expect_conflict(&c);
-		assert_int_equal(are_together(&c, 0, NEWCOMER), commands == 0);
-		assert_int_equal(histories(&c, 0), commands == 0 ? 1 : 2);
-		cluster_fini(&c);
-	}
-}
-
 static void a_truncated_or_damaged_archive_is_refused(void **unused)
 {
 	struct archive archive;
@@ -503,8 +469,6 @@ int main(void)
 		cmocka_unit_test(a_contradicted_member_can_be_kept_without_a_quorum),
 		cmocka_unit_test(the_other_history_can_be_kept_without_a_quorum),
 		cmocka_unit_test(a_history_without_a_quorum_is_discarded_with_its_observer),
-		cmocka_unit_test(an_older_version_is_not_told_to_give_way),
-		cmocka_unit_test(an_older_newcomer_joins_only_if_it_is_empty),
 		cmocka_unit_test(a_truncated_or_damaged_archive_is_refused),
 	};
 

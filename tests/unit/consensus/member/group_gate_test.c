@@ -1,5 +1,5 @@
 /*
- * The gates: when a command of a new level is accepted, and what the members store until then. Each test runs for every level.
+ * The gate: when a command of the latest level is accepted, and what the members store until then.
  */
 #include "tests/unit/consensus/member/groups_cluster.h"
 
@@ -9,7 +9,7 @@
 #include "core/wire/level.h"
 
 #define OF_LEVEL (level_markers(level) & ~level_markers(level - 1))
-#define OLDER (~level_capabilities(level - 1)) /* what the previous release lacks */
+#define OLDER OF_LEVEL /* what the previous release lacks */
 #define OF_NO_LEVEL SKILL_BIT(45)
 #define VOTERS 3
 #define JOINER 3
@@ -262,6 +262,25 @@ static void a_gate_opens_those_below_it_and_no_other(void **unused)
 	cluster_fini(&c);
 }
 
+static void a_leader_raises_its_group_to_the_previous_level_with_one_entry(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	bootstrap(&c, false, OLDER);
+	cluster_run(&c, 200);
+	uint64_t last = cluster_status(&c, 0).log_last;
+
+	cluster_run(&c, 5000);
+	assert_int_equal(cluster_status(&c, 0).log_last, last);
+	compact(&c);
+	for (size_t n = 0; n < VOTERS; n++) {
+		assert_int_equal(group_gate_open_level(c.node[n].group), level_previous());
+		assert_int_equal(c.node[n].disk.needs, level_markers(level_previous()));
+	}
+	cluster_fini(&c);
+}
+
 static void the_id_of_a_history_keeps_the_marker_of_version_0_5(void **unused)
 {
 	const struct id of_0_5 = {{1, 2, 3, 4, 5, 'm', 'k', '5', 9, 10, 11, 12, 13, 14, 15, 18}}, random = {{7}};
@@ -289,10 +308,9 @@ int main(void)
 		cmocka_unit_test(recover_keeps_the_state_of_the_gate),
 		cmocka_unit_test(the_open_gate_of_the_previous_release_admits_no_new_command),
 		cmocka_unit_test(a_gate_opens_those_below_it_and_no_other),
+		cmocka_unit_test(a_leader_raises_its_group_to_the_previous_level_with_one_entry),
 		cmocka_unit_test(the_id_of_a_history_keeps_the_marker_of_version_0_5)};
-	int failures = 0;
 
-	for (level = 1; level <= level_latest(); level++)
-		failures += cmocka_run_group_tests(tests, NULL, NULL);
-	return failures;
+	level = level_latest();
+	return cmocka_run_group_tests(tests, NULL, NULL);
 }

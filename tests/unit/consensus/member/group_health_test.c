@@ -7,12 +7,11 @@
 #include "tests/unit/consensus/member/groups_cluster.h"
 #include "core/wire/cbor.h"
 
-static struct cluster *three_on_disk(uint64_t last_lacks)
+static struct cluster *three_on_disk(void)
 {
 	struct cluster *c = memory_new(sizeof *c);
 
 	cluster_init_empty(c, 3);
-	c->node[2].lacks = last_lacks;
 	c->node[2].preference = PREFER_RELUCTANT;
 	for (size_t n = 0; n < 3; n++) {
 		c->node[n].durable = true;
@@ -50,7 +49,7 @@ static void expect_weak(const struct cluster *c, size_t viewer)
 
 static void a_full_disk_shows_at_once_and_its_member_is_still_alive(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 
 	(void)state;
 	group_set_disk(c->node[2].group, &(struct group_disk){.is_full = true});
@@ -70,7 +69,7 @@ static void a_full_disk_shows_at_once_and_its_member_is_still_alive(void **state
 static void a_restarted_member_lags_until_it_has_replayed_its_log(void **state)
 {
 	static char text[GROUP_APPLY_SIZE / 2];
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 	size_t leader = cluster_leader(c);
 	uint64_t position;
 
@@ -97,31 +96,25 @@ static void a_restarted_member_lags_until_it_has_replayed_its_log(void **state)
 	finish(c);
 }
 
-static void the_stuck_disk_of_an_older_member_shows_as_lag_and_outlasts_an_election(void **state)
+static void a_voter_that_answers_but_stores_nothing_lags(void **state)
 {
-	struct cluster *c = three_on_disk(SKILL_HEALTH);
+	struct cluster *c = three_on_disk();
 	size_t leader = cluster_leader(c);
 
 	(void)state;
-	c->node[2].disk_delay = 1000000;
+	c->node[2].loses_appends = true;
 	cluster_propose(c, leader, "write");
 	cluster_run(c, HEALTH_PATIENCE - 100);
 	assert_int_equal(cluster_status(c, leader).health.level, HEALTH_GOOD);
 	cluster_run(c, HEALTH_DELAY_MAX - HEALTH_PATIENCE);
 	expect_weak(c, 1 - leader);
 	assert_int_equal(member_at(c, 1 - leader, 2).condition, CONDITION_LAGGING);
-	group_transfer(c->node[leader].group, c->now);
-	for (int step = 0; step < 8000; step++) {
-		cluster_step(c);
-		assert_int_equal(cluster_status(c, 0).health.survives + cluster_status(c, 1).health.survives, 0);
-	}
-	assert_int_equal(cluster_leader(c), 1 - leader);
 	finish(c);
 }
 
 static void followers_that_cannot_reach_each_other_do_not_survive_their_leader(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 
 	(void)state;
 	cluster_cut(c, 1 - cluster_leader(c), 2, true);
@@ -137,7 +130,7 @@ static void followers_that_cannot_reach_each_other_do_not_survive_their_leader(v
 
 static void a_path_that_a_voter_relays_does_not_survive_that_voter(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 	size_t leader = cluster_leader(c), follower = 1 - leader;
 	const struct id outsider = id_hash(bytes_of_text("outsider"));
 	const struct {
@@ -160,7 +153,7 @@ static void a_path_that_a_voter_relays_does_not_survive_that_voter(void **state)
 
 static void a_follower_that_the_leader_does_not_hear_does_not_count_itself(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 	struct group_status status = cluster_status(c, 2);
 	struct group_message message = {.kind = MESSAGE_HEALTH, .lineage = status.lineage, .number = status.term};
 	struct buffer verdicts = {0};
@@ -188,7 +181,7 @@ static void a_follower_that_the_leader_does_not_hear_does_not_count_itself(void 
 
 static void a_slow_disk_and_a_change_of_leader_raise_no_alarm(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 	size_t leader = cluster_leader(c);
 
 	(void)state;
@@ -207,7 +200,7 @@ static void a_slow_disk_and_a_change_of_leader_raise_no_alarm(void **state)
 
 static void a_lone_member_reports_its_voters_after_a_restart(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 
 	(void)state;
 	for (size_t n = 0; n < 3; n++)
@@ -253,7 +246,7 @@ static void a_standby_notices_that_its_leader_has_stepped_down(void **state)
 
 static void a_dead_voter_keeps_its_host_name(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 
 	(void)state;
 	group_peer_host(c->node[0].group, &c->node[2].id, "web3");
@@ -267,7 +260,7 @@ static void a_dead_voter_keeps_its_host_name(void **state)
 
 static void damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 	struct group_message message = {.kind = MESSAGE_HEALTH, .lineage = cluster_status(c, 0).lineage, .what = 99};
 	const char *lists[] = {"\x81", "\x80"};
 
@@ -313,7 +306,7 @@ static void the_counts_of_an_older_version_give_a_cautious_estimate(void **state
 
 static void a_group_that_does_not_promote_its_standbys_is_weak(void **state)
 {
-	struct cluster *c = three_on_disk(0);
+	struct cluster *c = three_on_disk();
 	size_t leader = cluster_leader(c);
 	struct group *group = c->node[leader].group;
 	struct member other = c->node[2].group->self;
@@ -457,7 +450,7 @@ int main(void)
 		cmocka_unit_test(a_group_that_does_not_promote_its_standbys_is_weak),
 		cmocka_unit_test(a_full_disk_shows_at_once_and_its_member_is_still_alive),
 		cmocka_unit_test(a_restarted_member_lags_until_it_has_replayed_its_log),
-		cmocka_unit_test(the_stuck_disk_of_an_older_member_shows_as_lag_and_outlasts_an_election),
+		cmocka_unit_test(a_voter_that_answers_but_stores_nothing_lags),
 		cmocka_unit_test(followers_that_cannot_reach_each_other_do_not_survive_their_leader),
 		cmocka_unit_test(a_path_that_a_voter_relays_does_not_survive_that_voter),
 		cmocka_unit_test(a_follower_that_the_leader_does_not_hear_does_not_count_itself),

@@ -24,11 +24,10 @@ static struct state new_map(void)
 }
 
 /* Members after the third are observers. Returns a follower. */
-static size_t start(struct cluster *c, size_t count, uint64_t first_lacks)
+static size_t start(struct cluster *c, size_t count)
 {
 	cluster_init_empty(c, count);
 	c->new_state = new_map;
-	c->node[0].lacks = first_lacks;
 	for (size_t n = 0; n < count; n++) {
 		c->node[n].durable = true;
 		c->node[n].expect = 3;
@@ -78,7 +77,7 @@ static void every_member_respects_the_smallest_voter_but_no_observer(void **unus
 	struct cluster c;
 
 	(void)unused;
-	limit(&c, start(&c, 4, 0), TEN_VALUES, UINT64_MAX);
+	limit(&c, start(&c, 4), TEN_VALUES, UINT64_MAX);
 	limit(&c, 3, 1, UINT64_MAX);
 	for (size_t n = 0; n < 3; n++) {
 		assert_int_equal(offer(&c, n, 30), 10);
@@ -92,7 +91,7 @@ static void every_member_respects_the_smallest_voter_but_no_observer(void **unus
 static void a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more(void **unused)
 {
 	struct cluster c;
-	size_t small = start(&c, 3, 0), leader = cluster_leader(&c);
+	size_t small = start(&c, 3), leader = cluster_leader(&c);
 
 	(void)unused;
 	limit(&c, small, TEN_VALUES, UINT64_MAX);
@@ -109,23 +108,11 @@ static void a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more(voi
 static void an_entry_counts_with_the_nodes_that_a_snapshot_copies(void **unused)
 {
 	struct cluster c;
-	size_t member = start(&c, 3, 0);
+	size_t member = start(&c, 3);
 
 	(void)unused;
 	assert_int_equal(offer_of_size(&c, member, 100, 0), 100);
 	assert_int_equal(group_memory_use(c.node[member].group).state, 100 * (sizeof(uint64_t) + 96));
-	cluster_fini(&c);
-}
-
-static void an_older_member_receives_no_limit(void **unused)
-{
-	struct cluster c;
-
-	(void)unused;
-	(void)start(&c, 3, SKILL_V0_6);
-	limit(&c, 1, TEN_VALUES, UINT64_MAX);
-	assert_int_equal(group_memory_room(c.node[0].group), UINT64_MAX);
-	assert_int_equal(group_memory_room(c.node[2].group), TEN_VALUES);
 	cluster_fini(&c);
 }
 
@@ -136,7 +123,7 @@ static void only_the_first_attempt_of_an_entry_is_refused(void **unused)
 	struct cluster c;
 
 	(void)unused;
-	limit(&c, start(&c, 3, 0), 1, UINT64_MAX);
+	limit(&c, start(&c, 3), 1, UINT64_MAX);
 	(void)client_sessions_set_demand(c.node[0].group, c.now, 1, MSEC_NEVER);
 	cluster_run(&c, 100);
 	assert_true(client_sessions_take(c.node[0].group, &entry.seal.grant));
@@ -165,7 +152,7 @@ static void an_idle_log_is_compacted_when_its_share_shrinks(void **unused)
 	struct cluster c;
 
 	(void)unused;
-	(void)start(&c, 3, 0);
+	(void)start(&c, 3);
 	for (int round = 0; round < 5; round++)
 		assert_int_equal(offer(&c, 0, 10), 10);
 	assert_true(group_memory_use(c.node[0].group).log > 4 * TEN_VALUES);
@@ -178,7 +165,7 @@ static void an_idle_log_is_compacted_when_its_share_shrinks(void **unused)
 /* Returns the leader, which has begun a snapshot of 6 MB on a slow disk. */
 static size_t begin_slow_snapshot(struct cluster *c)
 {
-	(void)start(c, 3, 0);
+	(void)start(c, 3);
 	size_t leader = cluster_leader(c);
 
 	assert_int_equal(offer(c, leader, 600), 600);
@@ -207,7 +194,7 @@ static void a_slow_snapshot_retains_few_short_entries(void **unused)
 	size_t replaced = 0;
 
 	(void)unused;
-	(void)start(&c, 3, 0);
+	(void)start(&c, 3);
 	size_t leader = cluster_leader(&c);
 
 	assert_int_equal(offer(&c, leader, 600), 600);
@@ -239,7 +226,7 @@ static void a_lost_announcement_is_repeated(void **unused)
 	struct cluster c;
 
 	(void)unused;
-	(void)start(&c, 3, 0);
+	(void)start(&c, 3);
 	c.loss = 100;
 	limit(&c, 1, TEN_VALUES, UINT64_MAX);
 	c.loss = 0;
@@ -254,7 +241,7 @@ static void a_limited_page_has_at_least_one_entry(void **unused)
 	struct cluster c;
 
 	(void)unused;
-	assert_int_equal(offer(&c, start(&c, 3, 0), 20), 20);
+	assert_int_equal(offer(&c, start(&c, 3), 20), 20);
 	const struct state *map = group_state(c.node[cluster_leader(&c)].group);
 
 	map_list(&list, &(struct map_list){.parts = MAP_PAIRS});
@@ -288,7 +275,7 @@ static void only_growth_beyond_the_ceiling_and_the_stored_data_is_overflow(void 
 	struct cluster c;
 
 	(void)unused;
-	(void)start(&c, 4, 0);
+	(void)start(&c, 4);
 	limit(&c, 3, TEN_VALUES, UINT64_MAX);
 	assert_int_equal(offer(&c, 0, 10), 10);
 	cluster_run(&c, 1000);
@@ -307,7 +294,7 @@ static void only_growth_beyond_the_ceiling_and_the_stored_data_is_overflow(void 
 static void a_full_group_that_can_shrink_admits_one_small_command_a_second(void **unused)
 {
 	struct cluster c;
-	size_t n = start(&c, 3, 0);
+	size_t n = start(&c, 3);
 
 	(void)unused;
 	limit(&c, n, 1, UINT64_MAX);
@@ -350,7 +337,6 @@ int main(void)
 		cmocka_unit_test(every_member_respects_the_smallest_voter_but_no_observer),
 		cmocka_unit_test(a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more),
 		cmocka_unit_test(an_entry_counts_with_the_nodes_that_a_snapshot_copies),
-		cmocka_unit_test(an_older_member_receives_no_limit),
 		cmocka_unit_test(only_the_first_attempt_of_an_entry_is_refused),
 		cmocka_unit_test(an_idle_log_is_compacted_when_its_share_shrinks),
 		cmocka_unit_test(writes_do_not_outrun_a_slow_snapshot),

@@ -1,5 +1,5 @@
 /*
- * group_prepare_test.c - the leases and fencing tokens of a queue when its history is replaced, and with an older member.
+ * group_prepare_test.c - the leases and fencing tokens of a queue when its history is replaced.
  */
 #include "tests/unit/consensus/member/groups_cluster.h"
 
@@ -123,25 +123,6 @@ static void an_empty_history_delays_no_job(void **unused)
 	cluster_fini(&c);
 }
 
-static void tokens_are_positions_until_every_member_knows_stamps(void **unused)
-{
-	const msec wall = 2 * PQUEUE_WALL_MIN;
-	struct cluster c;
-
-	(void)unused;
-	start_apart(&c);
-	push(&c, 0, "first");
-	push(&c, 0, "second");
-	c.node[1].lacks = SKILL_JOB_STAMPS;
-	cluster_cut(&c, 0, 1, false);
-	CLUSTER_UNTIL(&c, are_together(&c), 5000);
-	assert_int_equal(claim(&c, 0)->position, 3);
-	group_peer_capabilities(c.node[0].group, c.now, &c.node[1].id, UINT64_MAX);
-	group_set_wall(c.node[0].group, c.now, wall);
-	assert_int_equal(claim(&c, 0)->position, wall * PQUEUE_SERIALS_PER_MSEC + 1);
-	cluster_fini(&c);
-}
-
 static void a_claim_that_two_members_stamp_has_one_token(void **unused)
 {
 	struct client_entry entry = {.seal = {.sequence = 1}, .count = 1};
@@ -175,33 +156,6 @@ static void a_claim_that_two_members_stamp_has_one_token(void **unused)
 	cluster_fini(&c);
 }
 
-static void a_voter_that_is_down_knows_stamps_if_its_incarnation_is_tagged(void **unused)
-{
-	const uint64_t stored[] = {UINT64_C(0x1234567890a5a105), UINT64_C(0x1234567890a5a104)};
-
-	(void)unused;
-	for (size_t is_tagged = 0; is_tagged < 2; is_tagged++) {
-		struct cluster c;
-
-		cluster_init_empty(&c, 3);
-		c.new_state = new_queue;
-		c.node[2].disk.hard.incarnation = stored[is_tagged];
-		for (size_t n = 0; n < 3; n++) {
-			c.node[n].durable = true;
-			c.node[n].expect = 3;
-			cluster_start(&c, n);
-		}
-		push(&c, 0, "job");
-		for (size_t n = 0; n < 3; n++)
-			cluster_stop(&c, n);
-		for (size_t n = 0; n < 2; n++)
-			cluster_start(&c, n);
-		CLUSTER_UNTIL(&c, are_together(&c), 5000);
-		assert_int_equal(claim(&c, 0)->position > PQUEUE_WALL_MIN * PQUEUE_SERIALS_PER_MSEC, is_tagged);
-		cluster_fini(&c);
-	}
-}
-
 /* The sample is a stored format; never change it. */
 static void a_stored_pause_notice_delays_claims_after_a_restart(void **unused)
 {
@@ -223,7 +177,7 @@ static void a_stored_pause_notice_delays_claims_after_a_restart(void **unused)
 	size_t notices = 0;
 
 	for (size_t i = 0; i < disk->count; i++) {
-		if (disk->entry[i].head.kind != ENTRY_SESSION_EXPIRE)
+		if (disk->entry[i].head.kind != ENTRY_SESSION_EXPIRE || expiry_level(blob_bytes(disk->entry[i].payload)) > 0)
 			continue;
 		assert_true(bytes_equal(blob_bytes(disk->entry[i].payload), bytes_of(notice, sizeof notice)));
 		notices++;
@@ -296,11 +250,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_delay_ends_by_the_median_clock_across_an_outage),
 		cmocka_unit_test(a_stored_pause_notice_delays_claims_after_a_restart),
-		cmocka_unit_test(a_voter_that_is_down_knows_stamps_if_its_incarnation_is_tagged),
 		cmocka_unit_test(no_member_grants_a_lease_until_those_of_a_discarded_history_have_ended),
 		cmocka_unit_test(an_empty_history_delays_no_job),
 		cmocka_unit_test(a_claim_that_two_members_stamp_has_one_token),
-		cmocka_unit_test(tokens_are_positions_until_every_member_knows_stamps),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

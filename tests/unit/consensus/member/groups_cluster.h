@@ -75,7 +75,7 @@ struct node {
 	bool join_only;
 	bool observers_read;
 	uint32_t compact_entries;
-	uint64_t lacks;              /* capabilities that it does not have: skill.h */
+	uint64_t lacks;              /* capabilities that it does not announce: 0 or SKILL_V0_8 */
 	struct disk disk;
 	struct persist *storing[1024];
 	size_t storing_count;
@@ -87,6 +87,7 @@ struct node {
 	bool always_merges;
 	uint64_t applied;            /* GROUP_APPLIED facts */
 	msec disk_delay;
+	bool loses_appends;          /* nothing reaches it on LANE_APPEND */
 	msec stored_at;
 };
 
@@ -276,8 +277,7 @@ static inline struct group_options cluster_options(const struct cluster *c, size
 		.observers_read = node->observers_read,
 		.durable = node->durable,
 		.always_merges = node->always_merges,
-		.lacks = node->lacks & (SKILL_HISTORIES | SKILL_HEALTH),
-		.wall_ahead = node->lacks & SKILL_HISTORIES ? 0 : 1700000000000,
+		.wall_ahead = 1700000000000,
 		.compact_entries = node->compact_entries,
 		.tell_applied = true,
 		.tell_changes = true,
@@ -365,7 +365,8 @@ static inline void cluster_post(struct cluster *c, size_t from, const struct gro
 {
 	size_t to = (size_t)effect->peer.byte[0] - 1;
 
-	if (c->bond[from][to] == 0 || rng_below(&c->rng, 100) < c->loss) {
+	if (c->bond[from][to] == 0 || rng_below(&c->rng, 100) < c->loss ||
+		(c->node[to].loses_appends && effect->lane == LANE_APPEND)) {
 		blob_drop(effect->payload);
 		return;
 	}

@@ -14,7 +14,7 @@ struct hosts {
 	struct group *sender[GROUPS], *receiver[GROUPS];
 };
 
-static struct hosts connect_hosts(uint64_t seed, uint64_t skills)
+static struct hosts connect_hosts(uint64_t seed)
 {
 	struct hosts hosts = {.mesh = mesh_new(2, seed)};
 	struct mesh *mesh = hosts.mesh;
@@ -25,7 +25,7 @@ static struct hosts connect_hosts(uint64_t seed, uint64_t skills)
 		snprintf(name, sizeof name, "group %zu", i);
 		hosts.sender[i] = mesh_join(mesh, 0, name);
 		hosts.receiver[i] = mesh_join(mesh, 1, name);
-		groups_peer_found(mesh->node[0].groups, mesh->now, &hosts.sender[i]->id, &mesh->node[1].id, skills);
+		groups_peer_found(mesh->node[0].groups, mesh->now, &hosts.sender[i]->id, &mesh->node[1].id, SKILLS_OF_0_7);
 	}
 	mesh_run(mesh, 1000);
 	return hosts;
@@ -80,7 +80,7 @@ static void settle(struct hosts *hosts, enum group_topic topic, unsigned counter
 
 static void a_changed_heartbeat_is_sent_in_full(void **state)
 {
-	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
+	struct hosts hosts = connect_hosts(1);
 
 	(void)state;
 	settle(&hosts, TOPIC_HEARTBEAT, 1);
@@ -90,7 +90,7 @@ static void a_changed_heartbeat_is_sent_in_full(void **state)
 
 static void a_time_travels_in_the_beat(void **state)
 {
-	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
+	struct hosts hosts = connect_hosts(1);
 
 	(void)state;
 	settle(&hosts, TOPIC_CLOCK, 1);
@@ -99,20 +99,9 @@ static void a_time_travels_in_the_beat(void **state)
 	mesh_free(hosts.mesh);
 }
 
-static void an_older_peer_gets_every_message_in_full(void **state)
-{
-	struct hosts hosts = connect_hosts(1, SKILL_V0_6);
-
-	(void)state;
-	for (size_t round = 0; round < 4; round++)
-		assert_int_equal(send_all(&hosts, TOPIC_HEARTBEAT, 1), GROUPS);
-	assert_int_equal(groups_count(hosts.mesh->node[0].groups).bytes_sent, 4 * GROUPS * SIZE);
-	mesh_free(hosts.mesh);
-}
-
 static void a_silent_group_is_not_vouched_for(void **state)
 {
-	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
+	struct hosts hosts = connect_hosts(1);
 
 	(void)state;
 	settle(&hosts, TOPIC_HEARTBEAT, 1);
@@ -136,7 +125,7 @@ static size_t count_stirred(struct hosts *hosts)
 
 static void only_news_wake_the_owner_of_a_group(void **state)
 {
-	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
+	struct hosts hosts = connect_hosts(1);
 
 	(void)state;
 	settle(&hosts, TOPIC_ANNEX, 1);
@@ -150,7 +139,7 @@ static void only_news_wake_the_owner_of_a_group(void **state)
 
 static void the_beat_outlives_its_carrier_and_restarts_with_a_connection(void **state)
 {
-	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
+	struct hosts hosts = connect_hosts(1);
 	struct mesh *mesh = hosts.mesh;
 
 	(void)state;
@@ -178,7 +167,7 @@ static void no_message_arrives_after_a_later_one(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 0; seed < 8; seed++) {
-		struct hosts hosts = connect_hosts(seed, SKILL_V0_7);
+		struct hosts hosts = connect_hosts(seed);
 		enum group_topic topic = seed % 2 ? TOPIC_CLOCK : TOPIC_HEALTH;
 		unsigned sent[GROUPS] = {0}, seen[GROUPS] = {0};
 
@@ -202,7 +191,7 @@ static void no_message_arrives_after_a_later_one(void **state)
 
 static void a_patch_beyond_its_message_is_malformed(void **state)
 {
-	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
+	struct hosts hosts = connect_hosts(1);
 	struct beat_writer writer = {0};
 
 	(void)state;
@@ -218,8 +207,8 @@ static void a_patch_beyond_its_message_is_malformed(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_changed_heartbeat_is_sent_in_full),
-		cmocka_unit_test(a_time_travels_in_the_beat), cmocka_unit_test(an_older_peer_gets_every_message_in_full),
-		cmocka_unit_test(a_silent_group_is_not_vouched_for), cmocka_unit_test(only_news_wake_the_owner_of_a_group),
+		cmocka_unit_test(a_time_travels_in_the_beat), cmocka_unit_test(a_silent_group_is_not_vouched_for),
+		cmocka_unit_test(only_news_wake_the_owner_of_a_group),
 		cmocka_unit_test(the_beat_outlives_its_carrier_and_restarts_with_a_connection),
 		cmocka_unit_test(no_message_arrives_after_a_later_one),
 		cmocka_unit_test(a_patch_beyond_its_message_is_malformed)};

@@ -270,6 +270,17 @@ static void too_many_open_commands_are_busy(void **state)
 	shop_free(&shop);
 }
 
+/* Sends the client this window, and stops the member from changing it. */
+static void fix_window(struct shop *shop, uint64_t bytes)
+{
+	struct groups_link *link = shop->mesh->node[MEMBER].groups->links.slot[0].value;
+
+	link->served->window = 0;
+	served_reply(link->served, &(struct client_reply){.kind = REPLY_EVENT, .event = EVENT_STATUS, .position = bytes},
+		&shop->mesh->node[MEMBER].out);
+	run(shop, 100);
+}
+
 /* A client is held back before its member would have to say that it is busy. */
 static void large_commands_are_held_back_not_refused(void **state)
 {
@@ -279,6 +290,7 @@ static void large_commands_are_held_back_not_refused(void **state)
 	struct client_fact fact;
 
 	(void)state;
+	fix_window(&shop, UINT32_MAX);
 	shop.group->room = 0;
 	while (client_ask(shop.client, shop.mesh->now, &request, shop.out) == OK)
 		request.ticket++;
@@ -612,12 +624,9 @@ static void a_full_window_holds_back_only_bulk_writes(void **state)
 	static const uint8_t command[70000];
 	struct client_request write = {.kind = REQUEST_PROPOSE, .ticket = 1, .bytes = {command, sizeof command}};
 	struct shop shop = shop_open();
-	struct groups_link *link = shop.mesh->node[MEMBER].groups->links.slot[0].value;
 
 	(void)state;
-	served_reply(link->served, &(struct client_reply){.kind = REPLY_EVENT, .event = EVENT_STATUS, .position = 65536},
-		&shop.mesh->node[MEMBER].out);
-	run(&shop, 100);
+	fix_window(&shop, sizeof command);
 	assert_int_equal(client_ask(shop.client, shop.mesh->now, &write, shop.out), OK);
 	write.ticket = 3;
 	assert_int_equal(client_ask(shop.client, shop.mesh->now, &write, shop.out), ERROR_FULL);

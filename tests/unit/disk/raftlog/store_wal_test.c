@@ -390,12 +390,12 @@ static void an_entry_that_needs_a_new_capability_raises_the_format_permanently(v
 
 	(void)state;
 	begin(&bench, 4);
-	put_needing(&bench, 11, SKILL_HOLDING);
+	put_needing(&bench, 11, 0);
 	bench_close(&bench);
 	assert_int_equal(owner_format(&bench), STORE_FORMAT);
 	expect_intact(&bench, 11);
 	put_plain(&bench, 12, 1, "creates the log");
-	put_needing(&bench, 13, SKILL_JOBS);
+	put_needing(&bench, 13, SKILL_V0_7);
 	bench_kill(&bench);
 	expect_intact(&bench, 13);
 	put_plain(&bench, 14, 1, "needs nothing");

@@ -136,13 +136,13 @@ static void lock_is_exclusive_until_released(void **state)
 	assert_int_equal(try(fixture, &second), ERROR_BUSY);
 	assert_int_equal(second.file, -1);
 	assert_int_equal(local_lock_acquire(&fixture->network, &other, false, &third), OK);
-	assert_int_equal(local_find(&fixture->network, NULL, &found, 1), 0);   /* a lock is not listed as a node */
+	assert_int_equal(local_find(&fixture->network, NULL, &found, 1), 0); /* a lock is not listed as a node */
 	local_lock_release(&first);
 	assert_int_equal(try(fixture, &second), OK);
 	local_lock_release(&second);
 	local_lock_release(&third);
 	local_lock_release(&third);
-	assert_false(has_file(fixture));                                       /* nothing is left behind */
+	assert_false(has_file(fixture)); /* nothing is left behind */
 }
 
 static void every_waiter_acquires_the_lock(void **state)
@@ -270,43 +270,6 @@ static void a_signal_ends_the_wait(void **state)
 	assert_int_equal(status, 0);
 	sigaction(SIGALRM, &before, NULL);
 	local_lock_release(&lock);
-}
-
-/* Returns whether the first version would get the lock. It uses the directory named after the network id. */
-static bool old_version_can_lock(const struct fixture *fixture)
-{
-	char path[256], hex[ID_TEXT_SIZE], name[ID_TEXT_SIZE];
-	bool is_free;
-	int fd;
-
-	id_format(&fixture->network, hex);
-	id_format(&fixture->lock, name);
-	snprintf(path, sizeof path, "%s/%s/lock.%s", fixture->base, hex, name);
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	assert_true(fd >= 0);
-	is_free = flock(fd, LOCK_EX | LOCK_NB) == 0;
-	close(fd); /* simulates a crash: the file stays */
-	return is_free;
-}
-
-static void lock_excludes_older_versions(void **state)
-{
-	const struct fixture *fixture = *state;
-	char directory[256], hex[ID_TEXT_SIZE];
-	struct local_lock lock;
-
-	id_format(&fixture->network, hex);
-	snprintf(directory, sizeof directory, "%s/%s", fixture->base, hex);
-	assert_int_equal(mkdir(fixture->base, 0700), 0);
-	assert_int_equal(mkdir(directory, 0700), 0);
-	assert_int_equal(try(fixture, &lock), OK);
-	assert_false(old_version_can_lock(fixture));
-	local_lock_close(&lock);                     /* simulates our crash */
-	assert_true(old_version_can_lock(fixture));
-	assert_int_equal(try(fixture, &lock), OK);   /* the next holder reuses the leftover file */
-	assert_false(old_version_can_lock(fixture));
-	local_lock_release(&lock);
-	assert_int_equal(rmdir(directory), 0);
 }
 
 static void unusable_directory_is_an_error(void **state)
@@ -442,7 +405,6 @@ int main(void)
 		LOCK_TEST(directory_deleted_during_an_operation_is_created_again),
 		LOCK_TEST(a_child_that_has_the_file_has_the_lock),
 		LOCK_TEST(a_signal_ends_the_wait),
-		LOCK_TEST(lock_excludes_older_versions),
 		LOCK_TEST(unusable_directory_is_an_error),
 		LOCK_TEST(counter_is_monotonic),
 		LOCK_TEST(name_bound_by_another_user_is_ignored),

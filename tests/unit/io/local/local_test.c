@@ -191,31 +191,16 @@ static void another_network_is_another_folder(void **state)
 	local_withdraw(local);
 }
 
-/* Whoever sees the path in a message must not learn the id; what an earlier release left under the id is found. */
+/* Whoever sees the path in a message must not learn the id. */
 static void the_folder_does_not_tell_the_network(void **state)
 {
-	struct dial a = dial_of(1), b = dial_of(2), found[4];
-	struct local *local = publish(&a);
-	char path[LOCAL_PATH_SIZE], earlier[LOCAL_PATH_SIZE], hex[ID_TEXT_SIZE];
-	const struct place *place = *state;
+	char path[LOCAL_PATH_SIZE], hex[ID_TEXT_SIZE];
 	struct id id = network();
 
+	(void)state;
 	id_format(&id, hex);
 	local_path(&id, path);
 	assert_null(strstr(path, hex));
-	/* The folder of an earlier release, with a live node. */
-	snprintf(earlier, sizeof earlier, "%s/%s", place->base, hex);
-	assert_int_equal(rename(path, earlier), 0);
-	assert_int_equal(find(NULL, found, 4), 1);
-	assert_same_dial(&found[0], &a);
-	/* One of today's is preferred: it understands us. */
-	struct local *today = publish(&b);
-	assert_int_equal(find(NULL, found, 4), 1);
-	assert_same_dial(&found[0], &b);
-	local_withdraw(today);
-	local_withdraw(local);   /* leads nowhere any more: its file is stale now */
-	assert_int_equal(find(NULL, found, 4), 0);
-	assert_int_not_equal(access(earlier, F_OK), 0);
 }
 
 /* Publishes dial in a child that is killed: no goodbye, the file stays. */
@@ -306,25 +291,6 @@ static void a_file_that_was_cleaned_away_is_made_anew(void **state)
 	assert_same_dial(&found, &a);
 	local_withdraw(local);
 	assert_int_equal(find(NULL, &found, 1), 0);
-}
-
-static void nodes_of_a_login_session_of_an_earlier_release_are_found(void **state)
-{
-	const struct place *place = *state;
-	struct dial a = dial_of(1), found[2];
-	struct local *local;
-	char session[96];
-
-	/* What they had as their base is where they put their file: <XDG_RUNTIME_DIR>/mosaik. */
-	snprintf(session, sizeof session, "%s/mosaik", place->top);
-	setenv("MOSAIK_RUNTIME_DIR", session, 1);
-	local = publish(&a);
-	unsetenv("MOSAIK_RUNTIME_DIR");
-	setenv("XDG_RUNTIME_DIR", place->top, 1);
-	assert_int_equal(find(NULL, found, 2), 1);
-	assert_same_dial(&found[0], &a);
-	unsetenv("XDG_RUNTIME_DIR");
-	local_withdraw(local);
 }
 
 static void *look_around(void *began)
@@ -629,7 +595,6 @@ int main(void)
 		LOCAL_TEST(the_file_of_the_dead_is_taken_over_by_the_next_life),
 		LOCAL_TEST(a_withdrawal_leaves_the_next_life_alone),
 		LOCAL_TEST(a_file_that_was_cleaned_away_is_made_anew),
-		LOCAL_TEST(nodes_of_a_login_session_of_an_earlier_release_are_found),
 		LOCAL_TEST(a_look_around_leaves_the_next_life_alone),
 		LOCAL_TEST(what_is_no_token_is_passed_over),
 		LOCAL_TEST(files_are_for_nobody_else),

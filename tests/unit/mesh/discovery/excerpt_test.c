@@ -111,7 +111,7 @@ static size_t deliver(struct side *from, struct side *to, link_id link)
 }
 
 /* Runs one request to a server with these capabilities, and returns the size of the answer. */
-static size_t ask(const struct excerpt_query *query, uint64_t skills)
+static size_t ask(const struct excerpt_query *query)
 {
 	struct buffer encoded = {0};
 
@@ -121,8 +121,7 @@ static size_t ask(const struct excerpt_query *query, uint64_t skills)
 	buffer_fini(&encoded);
 	link_id link = exchange_with(guest.exchange, 0, &(struct dial){.peer = server.catalog.self}, &guest.out);
 	exchange_ops.linked(server.exchange, 0, &(struct link){.id = ACCEPTED, .peer = guest.catalog.self}, &server.out);
-	exchange_ops.linked(guest.exchange, 0, &(struct link){.id = link, .peer = server.catalog.self, .skills = skills},
-		&guest.out);
+	exchange_ops.linked(guest.exchange, 0, &(struct link){.id = link, .peer = server.catalog.self}, &guest.out);
 	(void)deliver(&guest, &server, ACCEPTED);
 	size_t bytes = deliver(&server, &guest, link);
 	exchange_ops.unlinked(server.exchange, 0, ACCEPTED, OK, &server.out);
@@ -150,7 +149,7 @@ static void the_answer_does_not_grow_with_other_stores(void **state)
 		card.version.update += i;
 		add_group(&card, "one", "map users str:str");
 		publish(SERVER, card);
-		size[i] = ask(&users, SKILL_V0_7);
+		size[i] = ask(&users);
 	}
 	assert_int_equal(size[1], size[0]);
 }
@@ -174,7 +173,7 @@ static void every_store_of_the_name_is_listed_with_all_its_members(void **state)
 	add_group(&card[3], "one", "map alias str:str");
 	for (unsigned i = 0; i < 4; i++)
 		publish(i, card[i]);
-	(void)ask(&users, SKILL_V0_7);
+	(void)ask(&users);
 	assert_true(seen(0)->groups.count == 1 && seen(0)->name_count == 0);
 	assert_true(seen(1)->groups.count == 2 && seen(1)->name_count == 3);
 	assert_string_equal(card_name(seen(1), &two), "map users u64:u64");
@@ -200,7 +199,7 @@ static void only_unrelated_nodes_are_limited(void **state)
 			assert_true(id_set_add(i == 3 ? &card.tags : &card.streams, &stream));
 		publish(i, card);
 	}
-	(void)ask(&(struct excerpt_query){.kind = "stream", .name = "logs", .others = 7}, SKILL_V0_7);
+	(void)ask(&(struct excerpt_query){.kind = "stream", .name = "logs", .others = 7});
 	for (unsigned i = 0; i < 5; i++)
 		assert_non_null(seen(i));
 	assert_true(id_set_has(&seen(4)->streams, &stream));
@@ -217,7 +216,7 @@ static void false_listings_do_not_hide_a_store(void **state)
 	publish(SERVER, card);
 	for (unsigned i = 1; i < 8; i++)
 		publish(i, card_with_stores(i, ENTRY_SET_MAX, "map users str:str"));
-	(void)ask(&users, SKILL_V0_7);
+	(void)ask(&users);
 	assert_string_equal(card_name(seen(SERVER), &group), "map users str:str");
 }
 
@@ -225,19 +224,11 @@ static void a_whole_entry_replaces_its_excerpt_and_stays(void **state)
 {
 	(void)state;
 	publish(SERVER, card_with_stores(SERVER, 20, NULL));
-	(void)ask(&users, SKILL_V0_7);
+	(void)ask(&users);
 	assert_int_equal(seen(SERVER)->name_count, 0);
-	(void)ask(NULL, SKILL_V0_7);
+	(void)ask(NULL);
 	assert_int_equal(seen(SERVER)->name_count, 20);
-	(void)ask(&users, SKILL_V0_7);
-	assert_int_equal(seen(SERVER)->name_count, 20);
-}
-
-static void an_older_node_is_asked_for_everything(void **state)
-{
-	(void)state;
-	publish(SERVER, card_with_stores(SERVER, 20, NULL));
-	(void)ask(&users, SKILL_V0_6);
+	(void)ask(&users);
 	assert_int_equal(seen(SERVER)->name_count, 20);
 }
 
@@ -246,7 +237,7 @@ static void a_node_that_verifies_refuses_an_excerpt(void **state)
 	(void)state;
 	publish(SERVER, card_with_stores(SERVER, 20, NULL));
 	guest.catalog.crypto = &fake_crypto;
-	(void)ask(&users, SKILL_V0_7);
+	(void)ask(&users);
 	assert_null(seen(SERVER));
 	assert_int_equal(guest.catalog.entries_refused, 1);
 }
@@ -259,7 +250,7 @@ static void a_bad_query_is_neither_sent_nor_answered(void **state)
 	(void)state;
 	publish(SERVER, card_with_stores(SERVER, 20, NULL));
 	memset(name, 'n', ENTRY_NAME_MAX);
-	(void)ask(&(struct excerpt_query){.kind = name, .name = name}, SKILL_V0_7);
+	(void)ask(&(struct excerpt_query){.kind = name, .name = name});
 	assert_int_equal(seen(SERVER)->name_count, 20);
 	exchange_ops.linked(server.exchange, 0, &(struct link){.id = ACCEPTED, .peer = guest.catalog.self}, &server.out);
 	assert_int_equal(exchange_ops.receive(server.exchange, 0, ACCEPTED, find, &server.out), ERROR_MALFORMED);
@@ -274,7 +265,6 @@ int main(void)
 		cmocka_unit_test_setup_teardown(only_unrelated_nodes_are_limited, start, stop),
 		cmocka_unit_test_setup_teardown(false_listings_do_not_hide_a_store, start, stop),
 		cmocka_unit_test_setup_teardown(a_whole_entry_replaces_its_excerpt_and_stays, start, stop),
-		cmocka_unit_test_setup_teardown(an_older_node_is_asked_for_everything, start, stop),
 		cmocka_unit_test_setup_teardown(a_node_that_verifies_refuses_an_excerpt, start, stop),
 		cmocka_unit_test_setup_teardown(a_bad_query_is_neither_sent_nor_answered, start, stop),
 	};

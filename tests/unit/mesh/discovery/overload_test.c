@@ -79,7 +79,7 @@ static void a_refutation_travels_although_it_is_old(void **state)
 	say(&solo, link_of(1), &suspicion);
 	assert_int_equal(catalog_put(&solo.catalog, solo.now, refutation), CATALOG_UPDATED);
 	(void)announce_spread_from(solo.announce, NULL, refutation, &solo.out);
-	assert_int_equal(drain(&solo).sends, ANNOUNCE_NEIGHBOURS_MAX);
+	assert_int_equal(drain(&solo).of_kind[ANNOUNCE_REFRESH], ANNOUNCE_NEIGHBOURS_MAX);
 	say(&solo, link_of(2), &suspicion);
 	assert_int_equal(drain(&solo).sent_to, link_of(2));
 	entry_drop(refutation);

@@ -6,7 +6,7 @@
 #include "mesh/discovery/suspicion.h"
 #include "solo.h"
 
-enum { NEW = 1, OLD = 2, THIRD = 3, FAR = 4, PEERS = 20 }; /* peers; the first three are neighbours */
+enum { FIRST = 1, SECOND = 2, THIRD = 3, FAR = 4, PEERS = 20 }; /* peers; the first three are neighbours */
 
 static link_id link_to(unsigned number)
 {
@@ -18,7 +18,6 @@ static struct entry *entry_of(unsigned number, uint64_t update)
 	struct keypair pair = fake_pair(number);
 	struct card card = fake_card(number, WALL, update);
 
-	card.skills = number == OLD ? 0 : number == NEW ? SKILL_CALM | SKILL_V0_7 : SKILL_CALM;
 	return entry_sign(&card, &pair, &fake_crypto);
 }
 
@@ -27,7 +26,7 @@ static void start(struct solo *solo)
 	solo_init(solo, false);
 	for (unsigned number = 1; number <= PEERS; number++)
 		put(solo, entry_of(number, WALL));
-	for (unsigned number = NEW; number <= THIRD; number++)
+	for (unsigned number = FIRST; number <= THIRD; number++)
 		link_up(solo, link_to(number), number);
 	tick(solo);
 	for (int i = 0; i < 10; i++) {
@@ -79,7 +78,7 @@ static void expansion_restores_the_signed_bytes(void **state)
 	}
 }
 
-static void an_older_neighbour_gets_the_whole_entry(void **state)
+static void a_refresh_is_forwarded_in_its_compact_form(void **state)
 {
 	uint8_t refresh[REFRESH_SIZE];
 	struct solo solo;
@@ -89,13 +88,12 @@ static void an_older_neighbour_gets_the_whole_entry(void **state)
 	encode(FAR, WALL + 900, 900, refresh);
 	struct counts counts = receive(&solo, refresh);
 	assert_int_equal(update_of(&solo, FAR), WALL + 900);
-	assert_int_equal(counts.of_kind[ANNOUNCE_REFRESH], 1);
-	assert_int_equal(counts.sends, 1);
-	assert_int_equal(counts.sent_to, link_to(OLD));
+	assert_int_equal(counts.of_kind[ANNOUNCE_REFRESH], 2);
+	assert_int_equal(counts.sends, 0);
 	solo_fini(&solo);
 }
 
-static void a_small_network_sends_compact_refreshes_from_0_7_on(void **state)
+static void a_small_network_sends_compact_refreshes(void **state)
 {
 	struct solo solo;
 
@@ -106,11 +104,10 @@ static void a_small_network_sends_compact_refreshes_from_0_7_on(void **state)
 
 		catalog_forget(&solo.catalog, solo.now, &peer);
 	}
-	assert_int_equal(hear(&solo, link_to(OLD), entry_of(FAR, WALL + 900)), OK);
+	assert_int_equal(hear(&solo, link_to(SECOND), entry_of(FAR, WALL + 900)), OK);
 	struct counts counts = drain(&solo);
-	assert_int_equal(counts.of_kind[ANNOUNCE_REFRESH], 1);
-	assert_int_equal(counts.sends, 1);
-	assert_int_equal(counts.sent_to, link_to(THIRD));
+	assert_int_equal(counts.of_kind[ANNOUNCE_REFRESH], 2);
+	assert_int_equal(counts.sends, 0);
 	solo_fini(&solo);
 }
 
@@ -193,18 +190,18 @@ static void a_link_is_relaxed_only_while_both_ends_offer_it(void **state)
 
 	(void)state;
 	start(&solo);
-	prune(&solo, NEW);
-	prune(&solo, OLD);
-	assert_int_equal(run(&solo, ANNOUNCE_CALM_AFTER + 1000, link_to(OLD), ANNOUNCE_RELAX), 0);
+	prune(&solo, FIRST);
+	prune(&solo, SECOND);
+	assert_int_equal(run(&solo, ANNOUNCE_CALM_AFTER + 1000, link_to(SECOND), ANNOUNCE_RELAX), 1);
 	assert_true(announce_is_calm(solo.announce));
-	assert_in_range(run(&solo, 10000, link_to(NEW), ANNOUNCE_PING), 6, 8);
-	for (unsigned number = NEW; number <= THIRD; number += 2)
+	assert_in_range(run(&solo, 10000, link_to(FIRST), ANNOUNCE_PING), 6, 8);
+	for (unsigned number = FIRST; number <= THIRD; number += 2)
 		say(&solo, link_to(number), &(struct announce_message){.kind = ANNOUNCE_RELAX, .flag = true});
-	assert_int_equal(run(&solo, ANNOUNCE_QUIET_RELAXED + 1000, link_to(NEW), ANNOUNCE_PING), 1);
+	assert_int_equal(run(&solo, ANNOUNCE_QUIET_RELAXED + 1000, link_to(FIRST), ANNOUNCE_PING), 1);
 	assert_in_range(run(&solo, 10000, link_to(THIRD), ANNOUNCE_PING), 6, 8); /* it is in the tree */
 	say(&solo, link_to(THIRD), &(struct announce_message){.kind = ANNOUNCE_PROBE, .id.peer = solo.pair.public_key});
-	assert_int_equal(run(&solo, 50, link_to(NEW), ANNOUNCE_RELAX), 1);
-	assert_in_range(run(&solo, 10000, link_to(NEW), ANNOUNCE_PING), 6, 8);
+	assert_int_equal(run(&solo, 50, link_to(FIRST), ANNOUNCE_RELAX), 1);
+	assert_in_range(run(&solo, 10000, link_to(FIRST), ANNOUNCE_PING), 6, 8);
 	solo_fini(&solo);
 }
 
@@ -215,27 +212,27 @@ static void a_stall_does_not_end_a_probe(void **state)
 	(void)state;
 	start(&solo);
 	solo.now += 2500;
-	link_down(&solo, link_to(NEW), ERROR_REFUSED);
+	link_down(&solo, link_to(FIRST), ERROR_REFUSED);
 	/* In a network of this size, the stall doubles the wait. */
 	assert_int_equal(run(&solo, SUSPICION_DOUBT + 100, link_to(THIRD), ANNOUNCE_SUSPECT), 0);
 	assert_int_equal(run(&solo, SUSPICION_DOUBT, link_to(THIRD), ANNOUNCE_SUSPECT), 1);
 	solo_fini(&solo);
 }
 
-/* Ends the link to NEW at WALL + 1000, and waits until NEW is suspected. */
+/* Ends the link to FIRST at WALL + 1000, and waits until FIRST is suspected. */
 static void lose_neighbour(struct solo *solo)
 {
 	start(solo);
-	link_down(solo, link_to(NEW), ERROR_REFUSED);
+	link_down(solo, link_to(FIRST), ERROR_REFUSED);
 	assert_int_equal(run(solo, SUSPICION_DOUBT + 100, link_to(THIRD), ANNOUNCE_SUSPECT), 1);
 }
 
-/* Delivers an entry of NEW through THIRD. Returns whether NEW is still listed after another probe and suspicion. */
+/* Delivers an entry of FIRST through THIRD. Returns whether FIRST is still listed after another probe and suspicion. */
 static bool survives(struct solo *solo, uint64_t update)
 {
-	const struct id peer = fake_pair(NEW).public_key;
+	const struct id peer = fake_pair(FIRST).public_key;
 
-	assert_int_equal(hear(solo, link_to(THIRD), entry_of(NEW, update)), OK);
+	assert_int_equal(hear(solo, link_to(THIRD), entry_of(FIRST, update)), OK);
 	run(solo, SUSPICION_DOUBT + SUSPICION_REFUTE + 200, link_to(THIRD), ANNOUNCE_SUSPECT);
 	return catalog_find(&solo->catalog, &peer) != NULL;
 }
@@ -259,11 +256,11 @@ static void a_silent_neighbour_is_probed_again_after_a_late_entry(void **state)
 	while (announce_count(solo.announce).doubts == 0) {
 		solo.now += 50;
 		assert_in_range(solo.now, 0, 5000);
-		for (unsigned number = OLD; number <= THIRD; number++)
+		for (unsigned number = SECOND; number <= THIRD; number++)
 			say(&solo, link_to(number), &(struct announce_message){.kind = ANNOUNCE_PING});
 		tick(&solo);
 	}
-	assert_int_equal(hear(&solo, link_to(THIRD), entry_of(NEW, WALL + 1)), OK);
+	assert_int_equal(hear(&solo, link_to(THIRD), entry_of(FIRST, WALL + 1)), OK);
 	assert_int_equal(announce_count(solo.announce).doubts, 2);
 	drain(&solo);
 	solo_fini(&solo);
@@ -275,7 +272,7 @@ static void a_network_that_expiry_made_small_is_not_calm(void **state)
 
 	(void)state;
 	start(&solo);
-	run(&solo, ANNOUNCE_CALM_AFTER + 1000, link_to(NEW), ANNOUNCE_PING);
+	run(&solo, ANNOUNCE_CALM_AFTER + 1000, link_to(FIRST), ANNOUNCE_PING);
 	assert_true(announce_is_calm(solo.announce));
 	for (unsigned number = ANNOUNCE_SMALL; number <= PEERS; number++) {
 		const struct id peer = fake_pair(number).public_key;
@@ -283,7 +280,7 @@ static void a_network_that_expiry_made_small_is_not_calm(void **state)
 		catalog_forget(&solo.catalog, solo.now, &peer);
 	}
 	for (int i = 0; i < 2; i++) {
-		run(&solo, 50, link_to(NEW), ANNOUNCE_PING);
+		run(&solo, 50, link_to(FIRST), ANNOUNCE_PING);
 		assert_false(announce_is_calm(solo.announce));
 	}
 	solo_fini(&solo);
@@ -300,7 +297,7 @@ static void a_refutation_ends_the_suspicion(void **state)
 
 	/* With a slow clock, every refutation looks late. */
 	lose_neighbour(&solo);
-	assert_int_equal(hear(&solo, link_to(THIRD), entry_of(NEW, WALL + 1)), OK);
+	assert_int_equal(hear(&solo, link_to(THIRD), entry_of(FIRST, WALL + 1)), OK);
 	assert_true(survives(&solo, WALL + 2));
 	solo_fini(&solo);
 }
@@ -309,8 +306,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(expansion_restores_the_signed_bytes),
-		cmocka_unit_test(an_older_neighbour_gets_the_whole_entry),
-		cmocka_unit_test(a_small_network_sends_compact_refreshes_from_0_7_on),
+		cmocka_unit_test(a_refresh_is_forwarded_in_its_compact_form),
+		cmocka_unit_test(a_small_network_sends_compact_refreshes),
 		cmocka_unit_test(unusable_refreshes_change_nothing),
 		cmocka_unit_test(a_link_is_relaxed_only_while_both_ends_offer_it),
 		cmocka_unit_test(a_stall_does_not_end_a_probe),

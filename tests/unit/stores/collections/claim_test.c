@@ -67,11 +67,6 @@ static enum outcome expire(struct replicas *r, struct bytes key, unsigned n, uin
 	return replicas_do(r);
 }
 
-static uint64_t content_needs(const struct replicas *r)
-{
-	return r->state.ops->content_needs(r->state.self);
-}
-
 /* ---- changes of a running job ---- */
 
 enum job_change { BY_PUSH, BY_LOAD, BY_REPRIO, BY_SET, BY_CAS, BY_REMOVE, BY_CLEAR, JOB_CHANGES };
@@ -133,9 +128,7 @@ static void a_change_still_ends_the_lease_of_the_older_take(void **state)
 
 	push(r, "1", T("a"), T("old"));
 	lease_take(&r->command, &(struct lease_take){.holder = worker(0)});
-	assert_int_equal(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)), SKILL_HOLDING);
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
-	assert_int_equal(content_needs(r), SKILL_HOLDING);
 	change_job(r, BY_PUSH);
 	assert_same_hash(&r->state, &r->follower);
 }
@@ -146,16 +139,13 @@ static void only_a_claim_needs_the_capability_and_leaves_no_trace(void **state)
 
 	push(r, "1", T("a"), T("old"));
 	lease_claim(&r->command, &(struct lease_take){.holder = worker(0)}, false);
-	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_JOBS);
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
 	pqueue_remove(&r->command, T("a"));
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
-	assert_true(content_needs(r) & SKILL_JOBS);
 	lease_list(&r->command, false, T(""));
 	replicas_ask(r);
 	assert_list(r, "");
 	assert_int_equal(give_back(r, T("a"), 0), OUTCOME_MISMATCH);
-	assert_int_equal(content_needs(r), 0);
 	assert_same_hash(&r->state, &r->follower);
 }
 

@@ -33,7 +33,6 @@ static enum outcome push(struct replicas *r, const char *key, struct pqueue_job_
 	pqueue_job_put(&jobs, &(struct pqueue_entry){T("1"), T(key), T("v")}, &state);
 	pqueue_push_jobs(&r->command, buffer_bytes(&jobs));
 	buffer_fini(&jobs);
-	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_RESTORE);
 	return replicas_do(r);
 }
 
@@ -81,7 +80,6 @@ static void a_delay_ends_on_time_and_leaves_no_trace(void **state)
 
 	push(r, "a", (struct pqueue_job_state){0});
 	push(r, "a", (struct pqueue_job_state){.delay = 1000});
-	assert_true(r->state.ops->content_needs(r->state.self) & SKILL_RESTORE);
 	pass(r, 5000); /* this time had elapsed before the push */
 	pqueue_set_priority(&r->command, T("a"), T("2"));
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
@@ -91,7 +89,6 @@ static void a_delay_ends_on_time_and_leaves_no_trace(void **state)
 	pass(r, 1);
 	assert_int_equal(ready(r), 1);
 	assert_same_hash(&r->state, &r->follower);
-	assert_int_equal(r->state.ops->content_needs(r->state.self), 0);
 }
 
 static void a_job_waits_for_both_its_delay_and_the_claim_that_it_replaced(void **state)
@@ -144,7 +141,6 @@ static uint64_t retry(struct replicas *r, const char *keys)
 		sequence_put(&sequence, bytes_of(keys, 1));
 	pqueue_retry(&r->command, buffer_bytes(&sequence));
 	buffer_fini(&sequence);
-	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_RESTORE);
 	replicas_do(r);
 	return r->result.count;
 }

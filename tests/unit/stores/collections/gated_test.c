@@ -8,10 +8,10 @@
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/pqueue_waits.h"
 #include "stores/collections/pqueue_workers.h"
+#include "stores/collections/collection_internal.h"
 #include "replicas.h"
 
-#define CLOSED level_capabilities(0)
-#define OPEN UINT64_MAX
+enum gate { CLOSED, OPEN }; /* CLOSED: the commands of level 0, which old logs contain */
 
 static int open_queue(void **state)
 {
@@ -30,38 +30,41 @@ static int close_queue(void **state)
 	return 0;
 }
 
-/* Applies r->command as a member with these capabilities proposes it. Returns the count of its result. */
-static uint64_t propose(struct replicas *r, uint64_t skills)
+/* Applies r->command as a member proposes it. Returns the count of its result. */
+static uint64_t propose(struct replicas *r, enum gate gate)
 {
-	const struct state_proposer member = {.skills = skills, .since_rival = MSEC_NEVER};
+	const struct state_proposer member = {.since_rival = MSEC_NEVER};
 	const struct state_ops *ops = r->state.ops;
 	struct buffer prepared = {0};
 	struct bytes command, answer;
+	msec ahead = gate == OPEN ? PQUEUE_WALL_MIN : 0;
 
-	ops->set_group(r->state.self, &(struct state_group){skills, PQUEUE_WALL_MIN, PQUEUE_WALL_MIN});
+	ops->set_group(r->state.self, &(struct state_group){ahead, ahead});
 	assert_int_equal(ops->prepare(r->state.self, &member, buffer_bytes(&r->command), &prepared), OK);
+	if (gate == CLOSED && level_needed(ops->needs(r->state.self, buffer_bytes(&prepared))) > 0) {
+		buffer_clear(&prepared);
+		assert_int_equal(pqueue_prepare(r->state.self, &member, buffer_bytes(&r->command), &prepared), OK);
+	}
 	command = buffer_bytes(prepared.size > 0 ? &prepared : &r->command);
-	assert_int_equal(ops->needs(r->state.self, command) & ~skills, 0);
 	buffer_clear(&r->answer);
 	ops->apply(r->state.self, &(struct state_moment){0}, command, &r->answer, NULL);
 	answer = buffer_bytes(&r->answer);
 	(void)ops->take_token(&answer);
 	assert_int_equal(result_decode(answer, &r->result), OK);
-	assert_int_equal(ops->content_needs(r->state.self) & ~skills, 0);
 	replicas_check(r);
 	buffer_clear(&r->command);
 	buffer_fini(&prepared);
 	return r->result.count;
 }
 
-static void push(struct replicas *r, uint64_t skills, const char *key, uint64_t delay)
+static void push(struct replicas *r, enum gate gate, const char *key, uint64_t delay)
 {
 	struct buffer jobs = {0};
 
 	pqueue_job_put(&jobs, &(struct pqueue_entry){.key = T(key)}, &(struct pqueue_job_state){.delay = delay});
 	pqueue_push_jobs(&r->command, buffer_bytes(&jobs));
 	buffer_fini(&jobs);
-	assert_int_equal(propose(r, skills), 1);
+	assert_int_equal(propose(r, gate), 1);
 }
 
 static struct state_figures figures_of(const struct replicas *r)
@@ -79,20 +82,19 @@ static void evictions_count_from_the_gate_until_they_are_dismissed(void **state)
 	push(r, CLOSED, "a", 0);
 	push(r, CLOSED, "b", 0);
 	push(r, CLOSED, "c", 0);
-	assert_int_equal(figures_of(r).jobs_lost, STATE_FIGURE_NONE);
+	assert_int_equal(figures_of(r).jobs_lost, 0);
 	push(r, OPEN, "c", 0);
 	push(r, OPEN, "d", 0);
 	pqueue_clear(&r->command);
 	propose(r, OPEN);
 	assert_int_equal(figures_of(r).jobs_lost, 1);
-	assert_true(r->state.ops->content_needs(r->state.self) & SKILL_GATE);
 	pqueue_dismiss(&r->command);
 	assert_int_equal(propose(r, OPEN), 1);
 	assert_int_equal(figures_of(r).jobs_lost, 0);
 }
 
 /* One worker claims the first `jobs` of "a" and "b", and dies. Returns the count in the result of its last claim. */
-static uint64_t crash_with(struct replicas *r, uint64_t skills, uint8_t jobs)
+static uint64_t crash_with(struct replicas *r, enum gate gate, uint8_t jobs)
 {
 	struct id holder = {{0}};
 	uint64_t count = 0;
@@ -100,11 +102,11 @@ static uint64_t crash_with(struct replicas *r, uint64_t skills, uint8_t jobs)
 	pqueue_tag_holder(&holder, YIELD_NOTHING);
 	for (holder.byte[0] = 'a'; holder.byte[0] < 'a' + jobs; holder.byte[0]++) {
 		lease_claim(&r->command, &(struct lease_take){.holder = holder}, false);
-		count = propose(r, skills);
+		count = propose(r, gate);
 	}
 	for (holder.byte[0] = 'a'; holder.byte[0] < 'a' + jobs; holder.byte[0]++) {
 		lease_release(&r->command, bytes_of(holder.byte, 1), &(struct lease){.holder = holder});
-		assert_int_equal(propose(r, skills), 1);
+		assert_int_equal(propose(r, gate), 1);
 	}
 	return count;
 }
@@ -124,7 +126,6 @@ static void a_crash_counts_only_against_a_job_that_ran_alone(void **state)
 	push(r, OPEN, "a", 0);
 	pqueue_take_min(&r->command);
 	propose(r, OPEN);
-	assert_false(r->state.ops->content_needs(r->state.self) & SKILL_GATE);
 }
 
 static void a_stored_delay_keeps_its_remaining_time_beside_a_due_time(void **state)
@@ -137,7 +138,6 @@ static void a_stored_delay_keeps_its_remaining_time_beside_a_due_time(void **sta
 		propose(r, CLOSED);
 	}
 	push(r, OPEN, "b", 2000);
-	assert_true(r->state.ops->content_needs(r->state.self) & SKILL_GATE);
 	lease_advance_time(&r->command, 5000);
 	assert_int_equal(propose(r, OPEN), 0);
 	pqueue_commit_time(&r->command, PQUEUE_WALL_MIN + 1999, PQUEUE_WALL_MAX);

@@ -28,7 +28,7 @@ static void close_queue(struct replicas *r)
 /* Applies r->command as a member with this clock proposes it. */
 static enum outcome propose(struct replicas *r, msec wall)
 {
-	struct state_proposer member = {.wall = wall, .skills = SKILL_JOB_STAMPS, .since_rival = MSEC_NEVER};
+	struct state_proposer member = {.wall = wall, .since_rival = MSEC_NEVER};
 	struct buffer prepared = {0};
 
 	assert_int_equal(r->state.ops->prepare(r->state.self, &member, buffer_bytes(&r->command), &prepared), OK);
@@ -195,7 +195,6 @@ static void tokens_grow_after_a_clear_a_clock_step_and_without_a_stamp(void **un
 	lease_take(&r.command, &(struct lease_take){.holder = holder});
 	replicas_do(&r);
 	assert_int_equal(r.token, FLOOR + 3);
-	assert_true(r.state.ops->content_needs(r.state.self) & SKILL_JOB_STAMPS);
 	close_queue(&r);
 }
 
@@ -251,7 +250,6 @@ static void a_backup_keeps_failures_and_needs_no_new_capability(void **unused)
 	expect_failure(&copy, "", (struct lease_failure){WALL + 1, 255});
 	expect_failure(&copy, "exited", (struct lease_failure){WALL + 2, LEASE_NO_STATUS});
 	expect_failure(&copy, "expired", (struct lease_failure){0, LEASE_NO_STATUS});
-	assert_false(copy.state.ops->content_needs(copy.state.self) & SKILL_JOB_STAMPS);
 	close_queue(&r);
 	close_queue(&copy);
 }

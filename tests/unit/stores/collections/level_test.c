@@ -12,6 +12,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -68,8 +69,8 @@ static void check_command(const char *kind, uint64_t number, bool exists, uint64
 
 	if (!exists && level < level_latest())
 		fail_msg("%s: the published command %u is missing", kind, (unsigned)number);
-	if (exists && (level_needed(needs) != level || (needs & ~level_capabilities(level)) != 0))
-		fail_msg("%s: command %u must have the level of %s", kind, (unsigned)number, level_release(level));
+	if (exists && level_needed(needs) != level)
+		fail_msg("%s: command %u must have level %u", kind, (unsigned)number, level);
 }
 
 static void collection_commands_keep_their_level(void **unused)
@@ -149,40 +150,21 @@ static void stream_commands_keep_their_level(void **unused)
 
 static void this_release_has_the_latest_level(void **unused)
 {
-	const char *release = level_release(level_latest());
-
 	(void)unused;
-	assert_int_equal(strncmp(MOSAIK_VERSION, release, strlen(release)), 0);
-	assert_int_equal(MOSAIK_VERSION[strlen(release)], '.');
+	assert_int_equal(strtoul(MOSAIK_VERSION + strlen("0."), NULL, 10), level_latest() + 4); /* 0.5 has level 1 */
 }
 
 static void published_levels_keep_their_bits(void **unused)
 {
 	(void)unused;
-	assert_int_equal(level_capabilities(0), 0x11ffffff);
-	assert_int_equal(level_capabilities(1), 0x3fffffff);
-	assert_int_equal(level_capabilities(2), 0x7fffffff);
-	assert_int_equal(level_capabilities(3), 0xffffffff);
+	assert_int_equal(SKILLS_OF_0_7, 0xffefe7ff);
 	assert_int_equal(level_markers(2), 0x42000000);
 	assert_int_equal(level_markers(3), 0xc2000000);
 	assert_int_equal(level_markers(4), 0x1c2000000);
-	assert_int_equal(level_closed_bits(0) ^ level_closed_bits(1), SKILL_BIT(62));
-	assert_int_equal(level_closed_bits(1) ^ level_closed_bits(2), SKILL_BIT(60));
-	assert_int_equal(level_closed_bits(2) ^ level_closed_bits(3), SKILL_BIT(59));
-	assert_int_equal(level_closed_bits(3) ^ level_closed_bits(4), SKILL_BIT(58));
-}
-
-static void a_card_shows_the_level_of_its_release_and_of_its_groups(void **unused)
-{
-	(void)unused;
-	for (unsigned release = 0; release <= level_latest(); release++) {
-		for (unsigned group = 0; group <= release; group++) {
-			uint64_t skills = level_capabilities(release) | level_closed_bits(group) | SKILL_DURABLE;
-
-			assert_int_equal(level_supported(skills), release);
-			assert_int_equal(level_announced(skills), group);
-		}
-	}
+	assert_int_equal(level_closed_bit(1), SKILL_BIT(62));
+	assert_int_equal(level_closed_bit(2), SKILL_BIT(60));
+	assert_int_equal(level_closed_bit(3), SKILL_BIT(59));
+	assert_int_equal(level_closed_bit(4), SKILL_BIT(58));
 }
 
 int main(void)
@@ -190,8 +172,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(collection_commands_keep_their_level),
 		cmocka_unit_test(the_conditions_of_a_push_keep_their_level), cmocka_unit_test(lock_commands_keep_their_level),
 		cmocka_unit_test(stream_commands_keep_their_level), cmocka_unit_test(this_release_has_the_latest_level),
-		cmocka_unit_test(published_levels_keep_their_bits),
-		cmocka_unit_test(a_card_shows_the_level_of_its_release_and_of_its_groups)};
+		cmocka_unit_test(published_levels_keep_their_bits)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

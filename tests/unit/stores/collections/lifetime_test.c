@@ -113,7 +113,6 @@ static enum outcome apply_with(struct replicas *r, uint64_t ttl)
 	r->command = (struct buffer){0};
 	lease_with_lifetime(&r->command, ttl, buffer_bytes(&inner));
 	buffer_fini(&inner);
-	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_JOBS);
 	return replicas_do(r);
 }
 
@@ -286,7 +285,6 @@ static void an_element_stays_until_its_last_holder_ends(void **state)
 		unsigned n = (3 * i + 1) % 5;
 
 		assert_true(has(store, "a"));
-		assert_true(store->r.state.ops->content_needs(store->r.state.self) & SKILL_JOBS);
 		replicas_check(&store->r);
 		assert_int_equal(as_holder(&store->r, lease_renew, n), OUTCOME_DONE);
 		assert_int_equal(as_holder(&store->r, lease_end, n), OUTCOME_DONE);

@@ -90,7 +90,6 @@ static void formats_are_stable(void **state)
 	put_if(&txn.steps, "a", BASE);
 	map_transaction(&r->command, buffer_bytes(&txn.steps));
 	assert_int_equal(propose(r, WALL), OUTCOME_MALFORMED); /* as in version 0.4 */
-	assert_int_equal(r->state.ops->content_needs(r->state.self), 0);
 	assert_int_equal(map_txn_encode(&txn, &r->command), SKILL_GATE);
 	stamp(r, WALL);
 	assert_hex(&r->command,
@@ -98,7 +97,6 @@ static void formats_are_stable(void **state)
 		"8318410051"
 		"4205614800066517289880004203614176");
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
-	assert_true(r->state.ops->content_needs(r->state.self) & SKILL_GATE);
 	assert_hex(&r->answer, "840000801b0006651728988001");
 	assert_hex(&r->changes, "8400416141761b0006651728988001");
 	r->state.ops->older_change(buffer_bytes(&r->changes), &out);

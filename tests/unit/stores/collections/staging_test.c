@@ -87,11 +87,6 @@ static enum outcome commit(struct scene *scene)
 	return RUN(&scene->target, staging_commit, &scene->upload);
 }
 
-static uint64_t content_needs(const struct replicas *r)
-{
-	return r->state.ops->content_needs(r->state.self);
-}
-
 static struct scene *open_maps(void)
 {
 	struct scene *scene = open_scene(&map);
@@ -122,7 +117,6 @@ static void the_content_changes_only_at_the_commit_and_leaves_no_trace(void **st
 
 	(void)state;
 	upload(scene, 1);
-	assert_true(content_needs(r) & SKILL_RESTORE);
 	ASK(r, map_get, T("a"));
 	assert_value(r, "old");
 	assert_int_equal(ASK(r, map_get, T("b")), OUTCOME_NOTHING);
@@ -133,7 +127,6 @@ static void the_content_changes_only_at_the_commit_and_leaves_no_trace(void **st
 	assert_true(bytes_equal(buffer_bytes(&r->changes), STATE_CHANGE_RESET));
 	assert_int_equal(RUN(r, staging_end, &scene->upload), OUTCOME_DONE);
 	assert_same_hash(&r->state, &scene->source.state);
-	assert_int_equal(content_needs(r), 0);
 	close_scene(scene);
 }
 
@@ -381,7 +374,6 @@ static void deliver(struct scene *scene, struct backup_restore *restore, enum er
 	struct replicas *r = &scene->target;
 
 	buffer_append(&r->command, buffer_bytes(&restore->command));
-	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_RESTORE);
 	run(r);
 	backup_restore_reply(restore, 0, &(struct restore_reply){.reason = reason, .result = buffer_bytes(&r->answer)});
 }

@@ -384,11 +384,6 @@ static void nonsense_changes_nothing(void **state)
 	bench_fini(&bench);
 }
 
-static uint64_t content_needs(const struct bench *bench)
-{
-	return bench->state.ops->content_needs(bench->state.self);
-}
-
 static void a_pause_grants_nothing_but_holders_take_their_locks_back(void **state)
 {
 	struct bench bench;
@@ -399,10 +394,8 @@ static void a_pause_grants_nothing_but_holders_take_their_locks_back(void **stat
 	bench_init(&bench);
 	verb(&bench, LOCK_ACQUIRE, 1, 0);
 	verb(&bench, LOCK_ACQUIRE, 2, 0);
-	assert_int_equal(content_needs(&bench), 0);
 	run(&bench, &(struct lock_command){.verb = LOCK_PAUSE, .token_min = 500, .grace = 7000});
 	first = bench.position;
-	assert_int_equal(content_needs(&bench), SKILL_LOCK_SERVERS);
 	standing = verb(&bench, LOCK_ACQUIRE, 2, 0);
 	assert_true(!standing.is_open && !standing.held && standing.wait > 17000);
 	assert_true(renew(&bench, 3, 400, 0).held);
@@ -414,7 +407,6 @@ static void a_pause_grants_nothing_but_holders_take_their_locks_back(void **stat
 	run(&bench, &(struct lock_command){.verb = LOCK_RESUME, .renewals = lock_state_pause(&bench.state).number});
 	standing = verb(&bench, LOCK_ACQUIRE, 2, 0);
 	assert_true(standing.held && standing.token > 500 && standing.wait == 0);
-	assert_int_equal(content_needs(&bench), 0);
 	bench_fini(&bench);
 }
 

@@ -144,41 +144,10 @@ static void a_byte_order_mark_does_not_change_the_key(void **state)
 		group_mode_key(&mode, bytes_of_text("{\"k\":1}")));
 }
 
-static void put_group_item(enum group_order order, struct buffer *items)
-{
-	struct checkpoint_record record[] = {{.offset = 3, .attempts = 5, .state = CHECKPOINT_FAILED}, {.offset = 7},
-		{.offset = 8}, {.offset = 900, .holder = UINT64_MAX}};
-	struct buffer stored = {0}, item = {0};
-
-	checkpoint_encode(&(struct group_checkpoint){.mode.order = order, .cursor = 1000, .lost = 2, .records = {record, 4, 4}},
-		&stored);
-	*buffer_extend(&item, 1) = 2; /* a consumer group */
-	stream_checkpoint_encode(&(struct stream_checkpoint){{{1}}, 1, buffer_bytes(&stored)}, &item);
-	cbor_put_bytes(items, buffer_bytes(&item));
-	buffer_fini(&stored);
-	buffer_fini(&item);
-}
-
-static void a_restore_into_an_older_version_keeps_everything_but_the_mode(void **state)
-{
-	struct buffer ordered = {0}, plain = {0}, converted = {0};
-
-	(void)state;
-	put_group_item(ORDER_TOTAL, &ordered);
-	put_group_item(ORDER_NONE, &plain);
-	assert_true(ordered.size < plain.size);
-	stream_state_items_drop_modes(buffer_bytes(&ordered), &converted);
-	assert_true(bytes_equal(buffer_bytes(&converted), buffer_bytes(&plain)));
-	buffer_fini(&ordered);
-	buffer_fini(&plain);
-	buffer_fini(&converted);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_ledger_keeps_the_mode_and_the_blocks_with_a_field_of_any_length),
-		cmocka_unit_test(a_restore_into_an_older_version_keeps_everything_but_the_mode),
 		cmocka_unit_test(a_kept_record_is_stored_without_its_attempts),
 		cmocka_unit_test(the_lessees_are_unknown_after_a_crash_or_if_there_are_too_many),
 		cmocka_unit_test(a_checkpoint_keeps_the_mode_and_needs_the_gate_unless_that_is_the_default),

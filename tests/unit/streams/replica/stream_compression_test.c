@@ -23,14 +23,14 @@ static struct stream_batch compressed_batch(uint64_t first)
 }
 
 /* On success, *command is what enters the log. */
-static enum error admit(struct stream_command *command, uint64_t skills)
+static enum error admit(struct stream_command *command)
 {
 	struct buffer encoded = {0};
 
 	stream_command_encode(command, &encoded);
 	buffer_clear(&rig.prepared);
-	enum error error = rig.state.ops->prepare(rig.state.self, &(struct state_proposer){.skills = skills},
-		buffer_bytes(&encoded), &rig.prepared);
+	enum error error = rig.state.ops->prepare(rig.state.self, &(struct state_proposer){0}, buffer_bytes(&encoded),
+		&rig.prepared);
 
 	buffer_fini(&encoded);
 	return error != OK ? error : stream_command_decode(buffer_bytes(&rig.prepared), command);
@@ -62,21 +62,10 @@ static void only_a_verified_batch_is_stored_and_it_counts_with_its_compressed_si
 
 	(void)unused;
 	assert_int_equal(apply(&rig.state, append).kind, STREAM_INVALID); /* as in 0.5 */
-	assert_int_equal(admit(&append, SKILL_V0_6), OK);
+	assert_int_equal(admit(&append), OK);
 	assert_int_equal(stream_command_capabilities(NULL, buffer_bytes(&rig.prepared)), SKILL_V0_6);
 	assert_int_equal(apply(&rig.state, append).added, COUNT);
 	assert_int_equal(stream_state_summary(&rig.state)->extents.bytes, 58 + rig.compressed.size);
-}
-
-static void a_closed_gate_gets_the_plain_batch(void **unused)
-{
-	struct stream_command append = {STREAM_APPEND, id_of(1), .batch = compressed_batch(0)};
-
-	(void)unused;
-	assert_int_equal(admit(&append, SKILL_GATE), OK);
-	assert_int_equal(stream_command_capabilities(NULL, buffer_bytes(&rig.prepared)), 0);
-	assert_true(bytes_equal(append.batch.records, buffer_bytes(&rig.plain)));
-	assert_int_equal(apply(&rig.state, append).added, COUNT);
 }
 
 static void assert_refused(void)
@@ -91,7 +80,7 @@ static void assert_refused(void)
 			{STREAM_RESTORE_PAGE, .bytes = buffer_bytes(&page), .is_verified = claims}};
 
 		for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
-			assert_int_equal(admit(&commands[i], SKILL_V0_6), ERROR_MALFORMED);
+			assert_int_equal(admit(&commands[i]), ERROR_MALFORMED);
 	}
 	buffer_fini(&page);
 }
@@ -118,10 +107,10 @@ static void a_page_that_would_not_fit_in_a_plain_command_is_refused(void **unuse
 		stream_batch_encode(&batch, &page);
 	struct stream_command restore = {STREAM_RESTORE_PAGE, .bytes = buffer_bytes(&page)};
 
-	assert_int_equal(admit(&restore, SKILL_V0_6), ERROR_MALFORMED);
+	assert_int_equal(admit(&restore), ERROR_MALFORMED);
 	restore.bytes = stream_page_prefix(restore.bytes, STREAM_RESTORE_MAX);
-	assert_int_equal(admit(&restore, 0), OK);
-	assert_true(stream_page_is_plain(restore.bytes) && restore.bytes.size > STREAM_RESTORE_MAX / 2);
+	assert_int_equal(admit(&restore), OK);
+	assert_true(restore.is_verified);
 	buffer_fini(&page);
 }
 
@@ -168,8 +157,7 @@ static void a_clip_decompresses_only_divided_batches_and_stops_at_an_unreadable_
 int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(only_a_verified_batch_is_stored_and_it_counts_with_its_compressed_size),
-		TEST(a_closed_gate_gets_the_plain_batch), TEST(a_bad_frame_never_reaches_the_log),
-		TEST(a_page_that_would_not_fit_in_a_plain_command_is_refused),
+		TEST(a_bad_frame_never_reaches_the_log), TEST(a_page_that_would_not_fit_in_a_plain_command_is_refused),
 		TEST(a_compressed_batch_applies_whole_or_not_at_all),
 		TEST(a_clip_decompresses_only_divided_batches_and_stops_at_an_unreadable_one)};
 

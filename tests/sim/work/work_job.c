@@ -23,7 +23,7 @@ void work_draw_job(const struct work_content *seen, const struct work_moment *mo
 	if (op->verb == WORK_BACK && !op->undone)
 		op->status = (uint8_t)rng_below(&rng, 4);
 	op->has_report = op->verb == WORK_PUT_MANY;
-	op->conditions = op->has_report ? (unsigned)rng_below(&rng, 4) : 0;
+	op->conditions = op->has_report ? (unsigned)rng_below(&rng, 8) : 0;
 	for (size_t i = 0; (op->conditions & PQUEUE_ABSENT_OR_EQUAL) && i < op->many; i++) {
 		size_t at = work_find(seen, op->item[i].key);
 

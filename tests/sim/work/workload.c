@@ -309,7 +309,9 @@ static uint64_t needs(const void *self, struct bytes command)
 		return 0;
 	if (is_new(named, command))
 		return level_markers(level_latest());
-	return named->inner.ops->needs(named->inner.self, bytes_of(command.data + NAME_SIZE, command.size - NAME_SIZE));
+	/* is_new alone exercises the gate, so that the model also checks gated commands where the gate is closed. */
+	return named->inner.ops->needs(named->inner.self, bytes_of(command.data + NAME_SIZE, command.size - NAME_SIZE)) &
+		~level_markers(level_latest());
 }
 
 static void apply(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,

@@ -561,14 +561,15 @@ positions_work() { # REWIND_COMMAND...
 	[ "$(xargs <out)" = 'one two' ]
 }
 
-@test "load warns of columns in another order, and of a header that looks like a number" {
+@test "load refuses columns in another order, and warns of a header that looks like a number" {
 	warns() { # TEXT INPUT COMMAND...
 		run -0 "${@:3}" -w "$(scaled 60)" < <(printf %b "$2")
 		[[ $output == *"$1"* ]]
 	}
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
 	ready mosaik-map serve m --types str:f64 --expect 1 --lan 2>map.err
-	warns 'another order' 'ID,Prio,Task\r\n7,1,x\r\n8,2,y\r\n' mosaik-pqueue load q --header
+	run -65 mosaik-pqueue load q --header -w "$(scaled 60)" <<<$'ID,Prio,Task\r\n7,1,x\r\n8,2,y\r'
+	[[ $output == *'another order'* ]]
 	for separator in ',' '\t'; do
 		rows='ID,Rank,Task\r\n7,1,x\r\n8,1,y\r\n'
 		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header
@@ -609,7 +610,8 @@ positions_work() { # REWIND_COMMAND...
 		warns '' named.csv 'sep=;\nemail\na@b\n' "$kind" --header
 		warns '' mac.csv 'email\rc@d\re@f' "$kind" --header
 		[ "$("mosaik-$kind" ls s | xargs)" = 'a@b c@d e@f' ]
-		warns 'after its CR' mixed.csv 'email\ra@b\n' "$kind" --header
+		run -65 "mosaik-$kind" load s --header <<<$'email\ra@b'
+		[[ $output == *'rows after a CR'* ]]
 		warns 'one entry' two.tsv 'name\tn\na\t1\n' "$kind" --header
 		warns --separator two.csv 'name;n\na;1\n' "$kind" --header --format csv
 	done

@@ -7,7 +7,6 @@
 
 #include "client/backup/backup_stream.h"
 #include "core/base/minmax.h"
-#include "core/wire/skill.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/shared/options/exit.h"
 #include "disk/journal/disk_reserve.h"
@@ -84,8 +83,8 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 	}
 	if (group->status.health.is_estimate || group->disk_free == UINT64_MAX)
 		return;
-	/* From 0.7 on, the reserve belongs to the data directory, so the size of a stream no longer includes it. */
-	bool shares_reserve = inquiry->store->shape.kind == BACKUP_STREAM && (replica->node->skills & SKILL_V0_7) != 0;
+	/* The reserve belongs to the data directory, so the size of a stream does not include it. */
+	bool shares_reserve = inquiry->store->shape.kind == BACKUP_STREAM;
 
 	needed = space_needed(inquiry, group->disk_used + (shares_reserve ? DISK_RESERVE_SIZE : 0));
 	if (group->disk_free >= needed && group->disk_free - needed >= inquiry->unmeasured)

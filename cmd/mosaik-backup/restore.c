@@ -211,8 +211,6 @@ static enum error raise_tokens(const struct common *common, struct remote *remot
 	struct client_fact answer;
 	enum error error;
 
-	if (!remote_has_capabilities(remote, SKILL_JOB_STAMPS))
-		return ERROR_OLDER_MEMBER;
 	pqueue_stamp(&stamp, (msec)(saved->saved_at + 1), bytes_of(NULL, 0));
 	remote_set_idempotent(remote, true);
 	limit_stall(common, remote);
@@ -263,10 +261,10 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 	if (restore.effect == RESTORE_REPLACED) {
 		*version = restore.version;
 		warn_of_lower_version(saved, restore.version);
-		if (raised == ERROR_OLDER_MEMBER)
-			warn("a replica of %s '%s' runs an older version, so fencing tokens may repeat; "
-			     "reset the highest token wherever MOSAIK_TOKEN is checked",
-				kind, saved->name);
+		if (raised != OK)
+			warn("cannot confirm that the fencing tokens of %s '%s' were raised (%s), so they may repeat; "
+			     "restore it again",
+				kind, saved->name, error_name(raised));
 		send_end(remote, &restore);
 	} else if (restore.effect == RESTORE_UNKNOWN) {
 		report("indeterminate", (const char *const[]){"check the store, or restore it again", NULL},
@@ -298,8 +296,6 @@ static int replace_collection(struct job *job, const struct backup_store *saved,
 
 	if (remote == NULL)
 		return status;
-	if (!remote_check_capability(remote, SKILL_RESTORE))
-		return remote_free(remote, EXIT_PROTOCOL);
 	return restore_into(&job->settings->common, remote, saved, version);
 }
 

@@ -132,18 +132,11 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 	save.store.key = store_key_fingerprint(saver->settings, link.wanted.key_path);
 	for (size_t i = 0; i < keys->count; i++)
 		saver->is_key_used[i] |= keys->text[i] == link.wanted.key_path;
-	remote_require(remote, SKILL_SNAPSHOT_READS);
-	if (remote_member_has(remote, SKILL_SNAPSHOT_READS) || remote_move(remote)) {
-		status = check_histories(saver, remote, &save.store);
-		if (status == EXIT_YES && store->shape.kind == BACKUP_STREAM)
-			status = streams_save(&saver->settings->common, remote, &save, saver->output, &saver->output_status);
-		else if (status == EXIT_YES)
-			status = read_store(saver, remote, &save);
-	} else {
-		report("older-member", NULL, "every replica of %s '%s' runs an older version; upgrade one, or use 'dump'",
-			link.wanted.kind, store->name);
-		status = EXIT_PROTOCOL;
-	}
+	status = check_histories(saver, remote, &save.store);
+	if (status == EXIT_YES && store->shape.kind == BACKUP_STREAM)
+		status = streams_save(&saver->settings->common, remote, &save, saver->output, &saver->output_status);
+	else if (status == EXIT_YES)
+		status = read_store(saver, remote, &save);
 	status = remote_free(remote, status);
 	if (status == EXIT_YES) {
 		struct backup *saved = &saver->saved;

@@ -47,8 +47,7 @@ static void query_producers(struct backlog_query *query, struct catalog_client *
 		if (query->name ? !id_set_has(&card->streams, &query->stream) : card->streams.count == 0)
 			continue;
 		id_table_put(&query->producers, &card->peer, id_table_get(&query->view.overview.nodes, &card->peer));
-		if ((card->skills & SKILL_ACCOUNTING) != 0)
-			(void)survey_want(query->view.survey, &card->peer);
+		(void)survey_want(query->view.survey, &card->peer);
 	}
 	view_ask(&query->view, TIMEOUT);
 	backlogs_sort(&query->view.overview.backlogs);
@@ -100,9 +99,7 @@ static bool report_missing(const struct backlog_query *query)
 
 		if (producer->answer == SURVEY_COMPLETE)
 			continue;
-		if (!survey_find(query->view.survey, &producer->peer))
-			reason = "runs an older version that does not report its backlog; upgrade it";
-		else if (producer->answer == SURVEY_TRUNCATED)
+		if (producer->answer == SURVEY_TRUNCATED)
 			reason = "has more groups than fit in a report, so some are not listed";
 		id_format_short(&query->producers.slot[i].key, id);
 		report("no-answer", NULL, "producer %s%s%s %s", id, producer->host[0] ? " on " : "", producer->host, reason);

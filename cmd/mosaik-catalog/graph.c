@@ -1,13 +1,11 @@
 /*
  * graph.c - prints which peers are connected.
  *
- * No member lists the links of others. So each is asked for its own (node/report.h), and the answers are combined. A member of an
- * earlier release does not understand that. It tells round-trip times instead, and it has measured those of its own connections.
+ * No member lists the links of others. So each is asked for its own (node/report.h), and the answers are combined.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "core/base/memory.h"
 #include "cmd/shared/client/view.h"
@@ -15,8 +13,7 @@
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/shared/options/printed.h"
 
-#define WITHIN 3000     /* msec for all who understand the question; some are reached through others */
-#define PATIENCE 1000   /* msec for each of the others */
+#define WITHIN 3000     /* msec for all answers; some are reached through others */
 
 enum { EDGE_FROM, EDGE_TO, EDGE_RTT, EDGE_WAY };
 
@@ -31,16 +28,9 @@ struct edge {
 	enum way way;              /* WAY_NONE: unknown */
 };
 
-struct graph_member {
-	struct id peer;
-	bool has_answered;
-	bool has_links;            /* that it told; who has none may be of an earlier release */
-	char token[LOCAL_TOKEN_SIZE];
-};
-
 struct graph {
 	const struct catalog_settings *settings;
-	struct graph_member *member;
+	struct id *member;
 	size_t members;
 	size_t room;               /* for members */
 	struct edge *edge;
@@ -62,34 +52,29 @@ static void add_edge(struct graph *graph, const struct id *a, const struct id *b
 
 /* ---- asking ---- */
 
-static void add_links(struct graph *graph, struct graph_member *member, const struct survey_report *answer)
+static void add_links(struct graph *graph, const struct id *member, const struct survey_report *answer)
 {
 	struct report_item item;
 
-	if (!answer || answer->answer == SURVEY_SILENT)
+	if (!answer || answer->answer == SURVEY_SILENT) {
+		char id[ID_SHORT_SIZE];
+
+		id_format_short(member, id);
+		warn("%s does not answer: its links are missing", id);
 		return;
-	member->has_answered = true;
+	}
 	for (struct bytes rest = answer->items; report_take_item(&rest, &item);) {
-		if (item.kind != REPORT_LINK || id_equal(&member->peer, &item.link.peer))
+		if (item.kind != REPORT_LINK || id_equal(member, &item.link.peer))
 			continue;
-		member->has_links = true;
-		add_edge(graph, &member->peer, &item.link.peer, &(struct edge){.rtt_us = item.link.rtt_us, .way = item.link.way});
+		add_edge(graph, member, &item.link.peer, &(struct edge){.rtt_us = item.link.rtt_us, .way = item.link.way});
 	}
 }
 
 static void add_members(struct graph *graph, const struct catalog *catalog)
 {
 	CATALOG_EACH (peer, catalog) {
-		const struct card *card = &peer->entry->card;
-		struct dial dial = {.peer = card->peer};
-		struct graph_member *member;
-
-		for (size_t i = 0; i < card->address_count; i++)
-			dial_add(&dial, &card->address[i]);
-		graph->member = memory_grow(graph->member, &graph->room, graph->members + 1, sizeof *member);
-		member = &graph->member[graph->members++];
-		*member = (struct graph_member){.peer = card->peer, .has_answered = (card->skills & SKILL_REPORTING) == 0};
-		local_format_token(&dial, member->token);
+		graph->member = memory_grow(graph->member, &graph->room, graph->members + 1, sizeof *graph->member);
+		graph->member[graph->members++] = peer->entry->card.peer;
 	}
 }
 
@@ -103,45 +88,11 @@ static void ask_all(struct graph *graph)
 	add_members(graph, catalog);
 	view_ask_all(&view, WITHIN);
 	for (size_t i = 0; i < graph->members; i++)
-		add_links(graph, &graph->member[i], survey_find(view.survey, &graph->member[i].peer));
+		add_links(graph, &graph->member[i], survey_find(view.survey, &graph->member[i]));
 	view_close(&view);
 	status = catalog_client_close_or_fail(&guest, EXIT_YES);
 	if (status != EXIT_YES)
 		exit(status);
-}
-
-/* Returns whether the member answered. */
-static bool ask_for_round_trips(struct graph *graph, const struct graph_member *member)
-{
-	struct catalog_client guest = {.common = graph->settings->common};
-	char token[LOCAL_TOKEN_SIZE], *only = token;
-
-	memcpy(token, member->token, sizeof token);
-	catalog_client_pin(&guest, &only);
-	guest.common.timeout = PATIENCE;
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest))
-		CATALOG_EACH (peer, catalog_client_catalog(&guest))
-			if (peer->rtt_us > 0 && !id_equal(&peer->entry->card.peer, &member->peer))
-				add_edge(graph, &member->peer, &peer->entry->card.peer, &(struct edge){.rtt_us = peer->rtt_us});
-	return catalog_client_close(&guest, EXIT_YES) == EXIT_YES;
-}
-
-/* Asks those again who have told nothing. */
-static void ask_rest(struct graph *graph, time_t from)
-{
-	for (size_t i = 0; i < graph->members; i++) {
-		const struct graph_member *member = &graph->member[i];
-
-		if (member->has_links)
-			continue;
-		if ((msec)(time(NULL) - from) * 1000 > graph->settings->common.timeout) {
-			warn("only %zu of %zu peers were queried within the timeout (-W)", i, graph->members);
-			break;
-		}
-		if (!member->has_answered || !ask_for_round_trips(graph, member))
-			warn("%.10s does not answer: its links are missing", member->token);
-	}
 }
 
 /* ---- printing ---- */
@@ -190,9 +141,9 @@ static int print_list(const struct graph *graph)
 		listing_end_row(listing);
 	}
 	for (size_t i = 0; i < graph->members; i++) {
-		if (!is_alone(graph, &graph->member[i].peer))
+		if (!is_alone(graph, &graph->member[i]))
 			continue;
-		listing_id(listing, EDGE_FROM, &graph->member[i].peer);
+		listing_id(listing, EDGE_FROM, &graph->member[i]);
 		listing_end_row(listing);
 	}
 	return print_close(listing);
@@ -205,7 +156,7 @@ static int print_dot(const struct graph *graph)
 
 	printf("graph mosaik {\n");
 	for (size_t i = 0; i < graph->members; i++) {
-		id_format_short(&graph->member[i].peer, from);
+		id_format_short(&graph->member[i], from);
 		printf("\t\"%s\";\n", from);
 	}
 	for (size_t i = 0; i < graph->count; i++) {
@@ -221,14 +172,12 @@ static int print_dot(const struct graph *graph)
 int graph_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	struct graph graph = {.settings = settings};
-	time_t from = time(NULL);
 	int status;
 
 	(void)count;
 	(void)operand;
 	listing_check(&settings->common, columns);
 	ask_all(&graph);
-	ask_rest(&graph, from);
 	merge(&graph);
 	status = settings->dot ? print_dot(&graph) : print_list(&graph);
 	memory_free(graph.member);

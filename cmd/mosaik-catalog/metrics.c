@@ -43,7 +43,7 @@ static int print_reports(const struct survey *survey, const struct catalog *cata
 	struct exposition exposition = {.count = 0};
 
 	if (!survey_has_answer(survey, &card->peer)) {
-		report("no-answer", NULL, "the node did not report its metrics: it does not answer, or runs an older version");
+		report("no-answer", NULL, "the node did not report its metrics: it does not answer");
 		return EXIT_UNAVAILABLE;
 	}
 	for (struct survey_cursor at = {0}; survey_next(survey, &at);)

@@ -201,8 +201,6 @@ int collection_retry_run(const struct collection_invocation *invocation)
 		usage_error("retry takes STORE, and one of KEY..., - and --all");
 	batch.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
-	if (!remote_check_capability(batch.remote, SKILL_RESTORE))
-		return remote_free(batch.remote, EXIT_PROTOCOL);
 	status = has_input ? read_input(&batch) : read_operands(&batch, invocation);
 	if (status == EXIT_YES)
 		status = retry_failed(&batch);

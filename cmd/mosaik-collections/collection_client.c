@@ -155,16 +155,6 @@ int collection_read_page(struct remote *remote, const struct collection_settings
 	if (!pages_ask(pages, &text))
 		return EXIT_NO;
 	error = fetch_page(remote, settings, pages, &text, &answer);
-	if (error == ERROR_MALFORMED && pages->with_states && !remote_member_has(remote, SKILL_SNAPSHOT_READS)) {
-		pages->with_states = false;
-		pages_ask_again(pages, &text);
-		error = fetch_page(remote, settings, pages, &text, &answer);
-	}
-	if (error == ERROR_MALFORMED && pages->with_failures && !remote_member_has(remote, SKILL_JOB_STAMPS)) {
-		pages->with_failures = false;
-		pages_ask_again(pages, &text);
-		error = fetch_page(remote, settings, pages, &text, &answer);
-	}
 	if (error != OK)
 		return remote_outcome(remote, error);
 	return pages_answer(pages, answer.position, answer.bytes) == OK ? EXIT_YES : remote_malformed();

@@ -1,8 +1,8 @@
 /*
  * collection_dump.c - prints everything in a store, one JSON object per line, as `load` reads it.
  *
- * The pages come from one snapshot. After a failover, or with an older member, they can have different versions; then the dump
- * is printed to its end, but fails.
+ * The pages come from one snapshot. After a failover they can have different versions; then the dump is printed to its end,
+ * but fails.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -72,18 +72,14 @@ static int finish(const struct collection_invocation *invocation, struct dumper 
 
 	if (status != EXIT_YES)
 		return status;
-	if (collection_has(invocation->kind, PART_KEY) && !pages->with_states &&
-		remote_member_has(dumper->remote, SKILL_HOLDING))
-		warn("a replica of %s '%s' runs an older version, so this dump lacks %s", kind, invocation->store,
-			invocation->kind == COLLECTION_PQUEUE ? "delays and the attempts of ready jobs" : "TTLs and leases");
 	if (pages->first != pages->last) {
 		report("torn", NULL,
 			"%s '%s' changed while it was read: the entries are from versions %" PRIu64 " to %" PRIu64
-			", because a replica failed, lacks memory or runs an older version; repeat the dump",
+			", because a replica failed or lacks memory; repeat the dump",
 			kind, invocation->store, pages->first, pages->last);
 		return EXIT_TEMPORARY;
 	}
-	if (invocation->settings->local && remote_member_has(dumper->remote, SKILL_HISTORIES))
+	if (invocation->settings->local)
 		return warn_of_unapplied(invocation, dumper->remote, pages->last);
 	return EXIT_YES;
 }
@@ -95,8 +91,6 @@ int collection_dump_run(const struct collection_invocation *invocation)
 
 	dumper_init(&dumper, invocation->kind, invocation->settings->prefix);
 	dumper.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &dumper.shape);
-	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(dumper.remote, SKILL_HOLDING))
-		dumper.pages.last_list = PAGES_READY;
 	status = collection_check_prefix(invocation->settings, &dumper.shape);
 	while (status == EXIT_YES && dumper.status == EXIT_YES)
 		status = collection_read_page(dumper.remote, invocation->settings, &dumper.pages);

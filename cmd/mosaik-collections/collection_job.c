@@ -88,13 +88,11 @@ static enum job_exit run_command(struct job_worker *worker)
 static int settle(struct job_worker *worker, enum job_exit how)
 {
 	struct job_slot *slot = worker->claim.pool.slot;
-	/* A session reports the result of the first copy. Without one, a repeat cannot tell its own effect from an expiry. */
-	bool repeats = !remote_members_have(worker->remote, SKILL_SESSIONS);
 	int status;
 
 	remote_deadline(worker->remote, msec_after(remote_now(worker->remote), worker->invocation->settings->common.timeout));
 	job_pool_on_exit(&worker->claim.pool, guardian_clock(), slot, how, worker->command.end.status);
-	status = slot->state == JOB_ACKNOWLEDGING ? job_claim_ask(&worker->claim, repeats) : EXIT_YES;
+	status = slot->state == JOB_ACKNOWLEDGING ? job_claim_ask(&worker->claim, false) : EXIT_YES;
 	(void)lease_supervisor_dismiss(&worker->command, status == EXIT_YES && slot->verdict == JOB_DONE);
 	lease_supervisor_close(&worker->command);
 	if (status != EXIT_YES || slot->verdict == JOB_DONE)
@@ -107,16 +105,13 @@ static int settle(struct job_worker *worker, enum job_exit how)
 			(void)job_claim_ask(&worker->claim, true);   /* if this fails, the revoked claim expires */
 		return EXIT_LOST;
 	}
-	worker->claim.pool.can_report_status = remote_has_capabilities(worker->remote, SKILL_JOB_STAMPS);
-	do
-		status = job_claim_ask(&worker->claim, repeats);
-	while (status == EXIT_YES && slot->state == JOB_RETURNING);   /* an older member has refused the exit status */
+	status = job_claim_ask(&worker->claim, false);
 	return status == EXIT_YES && slot->outcome != OUTCOME_DONE ? EXIT_LOST : status;
 }
 
 static int work(struct job_worker *worker, msec until)
 {
-	int status = remote_check_capability(worker->remote, SKILL_HOLDING) ? await_job(worker, until) : EXIT_PROTOCOL;
+	int status = await_job(worker, until);
 	enum job_exit how;
 
 	if (status != EXIT_YES)

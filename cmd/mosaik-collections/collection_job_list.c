@@ -69,8 +69,6 @@ int collection_held_run(const struct collection_invocation *invocation)
 	if (settings->descending)
 		usage_error("--desc cannot be combined with --taken or --failed; pipe the list into sort -rn");
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
-	if (!remote_check_capability(remote, SKILL_HOLDING))
-		return remote_free(remote, EXIT_PROTOCOL);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
 	if (counts && status == EXIT_NO)
@@ -89,8 +87,7 @@ void collection_explain_full(struct remote *remote, const struct collection_sett
 	struct collection_pages pages = {.shape = shape, .list = PAGES_FAILED, .last_list = PAGES_FAILED, .entry = skip_job};
 
 	/* One page keeps a refused push quick, however many jobs have failed. */
-	if (remote_has_capabilities(remote, SKILL_HOLDING) && collection_read_page(remote, settings, &pages) == EXIT_YES &&
-		pages.index > 0)
+	if (collection_read_page(remote, settings, &pages) == EXIT_YES && pages.index > 0)
 		report("full", NULL,
 			"the queue is full: %s%" PRIu64 " failed job%s toward its --capacity; see 'ls --failed' and 'rm'",
 			pages.resumes ? "at least " : "", pages.index, pages.index == 1 ? " counts" : "s count");

@@ -57,7 +57,6 @@ struct loader {
 	uint64_t refused;            /* entries that a full queue rejected */
 	unsigned conditions;         /* enum pqueue_condition */
 	uint64_t leased;             /* keys that were skipped */
-	enum { JOB_STATES_UNTRIED, JOB_STATES_KEPT, JOB_STATES_DROPPED } job_states;
 	struct entry_state state;    /* of the entry in `part` */
 	bool has_keys;               /* each record is a key, unescaped, and nothing else */
 	bool removes;                /* the keys are to be removed */
@@ -125,9 +124,14 @@ static bool has_part(const struct loader *loader, enum part part)
 	return loader->has_keys ? part == PART_KEY : collection_has(loader->shape.kind, part);
 }
 
+static bool carries_job_states(const struct loader *loader)
+{
+	return loader->encode == pqueue_push_jobs;
+}
+
 static size_t size_of_entry(const struct loader *loader)
 {
-	size_t size = loader->job_states == JOB_STATES_KEPT ? JOB_STATE_MAX : 0;
+	size_t size = carries_job_states(loader) ? JOB_STATE_MAX : 0;
 
 	for (unsigned i = 0; i < PARTS; i++)
 		if (has_part(loader, (enum part)i))
@@ -168,36 +172,13 @@ static struct pqueue_job_state job_state(const struct loader *loader)
 		.is_failed = is_failed};
 }
 
-static bool needs_probe(const struct loader *loader)
+/* Batches use the shorter encoding until a job has a state. */
+static bool is_first_job_with_state(const struct loader *loader)
 {
 	struct pqueue_job_state job = job_state(loader);
 
-	return loader->shape.kind == COLLECTION_PQUEUE && loader->job_states == JOB_STATES_UNTRIED &&
+	return loader->shape.kind == COLLECTION_PQUEUE && !carries_job_states(loader) &&
 		(job.attempts > 0 || job.delay > 0 || job.is_failed);
-}
-
-/* The catalog does not list a voter that is down, so only an empty command shows whether the queue accepts states. */
-static void probe_job_states(struct loader *loader)
-{
-	enum error error = ERROR_OLDER_MEMBER;
-	struct buffer command = {0};
-	struct client_fact answer;
-
-	pqueue_push_jobs(&command, bytes_of(NULL, 0));
-	if (remote_members_have(loader->remote, SKILL_RESTORE))
-		error = remote_ask(loader->remote,
-			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)}, &answer);
-	buffer_fini(&command);
-	loader->job_states = error == OK ? JOB_STATES_KEPT : JOB_STATES_DROPPED;
-	loader->encode = error == OK ? pqueue_push_jobs : pqueue_push_many;
-	if (error == OK)
-		remote_require(loader->remote, SKILL_RESTORE);
-	else if (error == ERROR_OLDER_MEMBER)
-		warn("a replica of pqueue '%s' runs an older version: "
-		     "delayed and failed jobs are loaded as ready, without attempts",
-			loader->invocation->store);
-	else
-		stop_reading(loader, report_load_failure(loader, error));
 }
 
 static void add_entry(struct loader *loader)
@@ -207,7 +188,7 @@ static void add_entry(struct loader *loader)
 
 	if (has_ttl(loader)) {
 		lease_put_ttl(&loader->command, key, value, loader->state.left);
-	} else if (loader->job_states == JOB_STATES_KEPT) {
+	} else if (carries_job_states(loader)) {
 		pqueue_job_put(&loader->sequence,
 			&(struct pqueue_entry){.priority = buffer_bytes(&loader->part[PART_PRIORITY]),
 				.key = key,
@@ -228,15 +209,11 @@ static bool batch_entry(struct loader *loader)
 {
 	bool fits = loader->sequence.size == 0 || loader->sequence.size + size_of_entry(loader) <= COLLECTION_ENTRY_MAX;
 
-	if ((!fits || has_ttl(loader) || needs_probe(loader)) && !send_batch(loader))
-		return false;
-	if (needs_probe(loader) && loader->pipeline.in_flight > 0)
+	if ((!fits || has_ttl(loader) || is_first_job_with_state(loader)) && !send_batch(loader))
 		return false;
 	loader->has_pending = false;
-	if (needs_probe(loader))
-		probe_job_states(loader);
-	else if (has_ttl(loader) && !remote_check_capability(loader->remote, SKILL_HOLDING))
-		stop_reading(loader, EXIT_PROTOCOL);
+	if (is_first_job_with_state(loader))
+		loader->encode = pqueue_push_jobs;
 	if (loader->ended)
 		return false;
 	add_entry(loader);
@@ -420,8 +397,6 @@ int collection_load_run(const struct collection_invocation *invocation)
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &loader.shape);
 	if (invocation->kind == COLLECTION_PQUEUE && !loader.removes)
 		loader.conditions = verb_conditions(&options);
-	if (loader.conditions != 0 && !remote_check_capability(loader.remote, SKILL_JOB_STAMPS))
-		return remote_free(loader.remote, EXIT_PROTOCOL);
 	status = await_leader(loader.remote);
 	if (status == EXIT_YES) {
 		loader.input = collection_input_open(

@@ -184,16 +184,17 @@ static void show_condition(const struct transaction *transaction, uint64_t numbe
 static int send_next(struct remote *remote, const struct map_txn *txn, struct client_fact *answer)
 {
 	struct buffer command = {0};
-	uint64_t skills = map_txn_encode(txn, &command);
+
+	map_txn_encode(txn, &command);
 	struct client_request request = {.kind = txn->reads_step > 0 ? REQUEST_QUERY : REQUEST_PROPOSE,
 		.level = QUERY_STRONG,
 		.bytes = buffer_bytes(&command)};
-	int status = EXIT_PROTOCOL;
+	int status;
 
 	if (txn->steps.size > GROUP_COMMAND_MAX - 64) {
 		report("too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX - 64);
 		status = EXIT_DATA;
-	} else if (remote_check_capability(remote, skills)) {
+	} else {
 		enum error error = remote_ask(remote, &request, answer);
 
 		status = error == OK ? EXIT_YES : remote_outcome(remote, error);

@@ -18,7 +18,6 @@
 
 #include "cmd/shared/verbs/collection_value.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/lease/fallback.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/stdio/command.h"
 #include "cmd/shared/options/printed.h"
@@ -39,7 +38,6 @@ struct updater {
 	uint64_t version;                /* of the store after the swap */
 	const struct verb *verb;         /* computes the next value; NULL: CMD does */
 	struct verb_call call;
-	struct fallback fallback;
 	/* CMD, while it runs. */
 	struct child *child;             /* NULL: CMD does not run */
 	int pipes[2];                    /* to and from CMD; -1: closed */
@@ -242,12 +240,11 @@ static enum error propose_swap(struct updater *updater, const struct value_swap 
 		lease_with_lifetime(&keeping, LEASE_KEEP_LIFETIME, buffer_bytes(&plain));
 	if (plain.size > GROUP_COMMAND_MAX || keeping.size > GROUP_COMMAND_MAX)
 		error = ERROR_FULL;
-	else if (keeping.size > 0)
-		error = fallback_propose(&updater->fallback, updater->remote, buffer_bytes(&keeping), buffer_bytes(&plain),
-			answer);
 	else
 		error = remote_ask(updater->remote,
-			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&plain)}, answer);
+			&(struct client_request){.kind = REQUEST_PROPOSE,
+				.bytes = buffer_bytes(keeping.size > 0 ? &keeping : &plain)},
+			answer);
 	buffer_fini(&plain);
 	buffer_fini(&keeping);
 	return error;
@@ -332,7 +329,6 @@ int collection_update_run(const struct collection_invocation *invocation)
 	struct verb_options options = collection_verb_options(invocation->settings);
 	struct updater updater = {.invocation = invocation,
 		.verb = verb_find(invocation->kind, invocation->verb),
-		.fallback = {.consequence = "if the key has a TTL or a --while lease, it becomes permanent"},
 		.pipes = {-1, -1}};
 	int status;
 

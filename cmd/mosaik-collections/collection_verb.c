@@ -250,10 +250,8 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		options.input = &whole;
 	}
 	remote = find_store(invocation, &call, &shape);
-	if (!remote_members_have(remote, verb_capabilities(&call)))
+	if (!remote_has_capabilities(remote, verb_capabilities(&call)))
 		(void)verb_fall_back(&call);
-	if (!remote_check_capability(remote, verb_capabilities(&call)))
-		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);
 	status = run_call(remote, settings, &call, &output);

@@ -10,8 +10,6 @@
 #include "cmd/shared/values/values.h"
 #include "stores/values/document.h"
 
-#define POLL_EVERY 500           /* msec */
-
 struct awaited_value {
 	const struct collection_invocation *invocation;
 	struct collection_shape shape;
@@ -77,13 +75,13 @@ static int query_condition(struct remote *remote, const struct awaited_value *aw
 
 /* Waits until the condition may have changed. Returns false after a timeout or a signal. *changed_at: the version of the last
  * change; 0: unknown, for example after a failover to a member that may lag. */
-static bool await_change(struct remote *remote, bool polls, uint64_t *changed_at)
+static bool await_change(struct remote *remote, uint64_t *changed_at)
 {
 	struct client_fact fact;
 
 	*changed_at = 0;
-	if (!remote_next(remote, polls ? remote_now(remote) + POLL_EVERY : MSEC_NEVER, &fact))
-		return !remote_is_cancelled(remote);
+	if (!remote_next(remote, MSEC_NEVER, &fact))
+		return false;
 	do
 		*changed_at = fact.kind == CLIENT_EVENT ? fact.position : 0;
 	while (remote_take(remote, &fact));
@@ -127,15 +125,14 @@ int collection_wait_run(const struct collection_invocation *invocation)
 			status_await(&(struct status_condition){.members = invocation->settings->members}, remote));
 	status = read_operands(&awaited);
 	if (status == EXIT_YES) {
-		/* Only an outcome reports the end of a taken job. An older member sends no outcomes, so poll it. */
+		/* Only an outcome reports the end of a taken job. */
 		bool is_queue = invocation->kind == COLLECTION_PQUEUE;
-		bool polls = is_queue && !remote_has_capabilities(remote, SKILL_JOBS);
 
-		remote_follow(remote, is_queue && !polls ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES, 0,
+		remote_follow(remote, is_queue ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES, 0,
 			invocation->kind == COLLECTION_VEC ? bytes_of(NULL, 0) : buffer_bytes(&awaited.key));
 		do
 			status = query_condition(remote, &awaited, changed_at);
-		while (status == EXIT_NO && await_change(remote, polls, &changed_at));
+		while (status == EXIT_NO && await_change(remote, &changed_at));
 	}
 	status = remote_free(remote, status);
 	buffer_fini(&awaited.key);

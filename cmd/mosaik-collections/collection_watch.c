@@ -327,15 +327,10 @@ int collection_watch_run(const struct collection_invocation *invocation)
 		.follows = settings->outcomes ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES};
 	struct buffer storage = {0};
 	struct api_handle from = parse_from(invocation, &storage);
-	uint64_t skills = settings->outcomes ? SKILL_JOBS : 0;
 	int status;
 
 	check(invocation);
 	watcher.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &watcher.shape);
-	if (settings->revision.is_shown || columns_has(&settings->columns, CHANGE_LAST))
-		skills |= SKILL_GATE;
-	if (skills != 0 && !remote_check_capability(watcher.remote, skills))
-		return remote_free(watcher.remote, EXIT_PROTOCOL);
 	watcher.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watcher.remote),
 		.shape = watcher.shape,
 		.form = {collection_verb_options(settings).form, settings->columns, settings->revision.is_shown},

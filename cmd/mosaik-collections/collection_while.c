@@ -5,7 +5,6 @@
  * written again when a member can be reached.
  */
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/lease/fallback.h"
 #include "cmd/shared/lease/lease_holder.h"
 #include "cmd/shared/lease/lease_supervisor.h"
 #include "cmd/shared/options/notice.h"
@@ -20,33 +19,32 @@ struct leased_entry {
 	struct buffer key, value;   /* in stored form */
 	struct lease_holder holder;
 	struct lease_client timing;
-	struct fallback fallback;
 	uint64_t ticket;            /* of the renewal in flight */
 	struct lease_supervisor command;
 };
 
-static void encode_put(const struct leased_entry *entry, bool is_reacquire, struct buffer *command)
+/* Several processes can hold one element of a set. */
+static void encode_acquire(const struct leased_entry *entry, bool is_reacquire, struct buffer *command)
 {
-	lease_put(command,
-		&(struct lease_put){buffer_bytes(&entry->key), buffer_bytes(&entry->value), entry->holder.id,
-			bytes_of_text(entry->holder.host), is_reacquire});
+	if (entry->shape.kind == COLLECTION_SET)
+		lease_join(command, buffer_bytes(&entry->key), &entry->holder.id, is_reacquire);
+	else
+		lease_put(command,
+			&(struct lease_put){buffer_bytes(&entry->key), buffer_bytes(&entry->value), entry->holder.id,
+				bytes_of_text(entry->holder.host), is_reacquire});
 }
 
 static void send_renewal(struct leased_entry *entry)
 {
 	enum lease_client_action action = lease_client_next(&entry->timing, guardian_clock());
-	bool may_share = entry->shape.kind == COLLECTION_SET && !entry->fallback.is_active &&
-		remote_has_capabilities(entry->remote, SKILL_JOBS);
 	struct buffer command = {0};
 
 	if (action == LEASE_CLIENT_WAIT)
 		return;
 	if (action == LEASE_CLIENT_RENEW)
 		lease_renew(&command, buffer_bytes(&entry->key), &entry->holder.id);
-	else if (may_share)
-		lease_join(&command, buffer_bytes(&entry->key), &entry->holder.id, true);
 	else
-		encode_put(entry, true, &command);
+		encode_acquire(entry, true, &command);
 	entry->ticket = remote_send(entry->remote,
 		&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)});
 	if (entry->ticket == 0)
@@ -65,8 +63,6 @@ static msec renew(void *self)
 			lease_client_unanswered(&entry->timing, guardian_clock());
 		if (fact.kind != CLIENT_RESULT || fact.ticket != entry->ticket || !entry->timing.in_flight)
 			continue;
-		if (fact.reason == ERROR_OLDER_MEMBER)
-			fallback_activate(&entry->fallback);
 		if (fact.reason == OK && result_decode(fact.bytes, &result) == OK)
 			lease_client_answered(&entry->timing, guardian_clock(), result.outcome == OUTCOME_DONE);
 		else
@@ -76,13 +72,12 @@ static msec renew(void *self)
 	return entry->timing.next_at > guardian_clock() ? entry->timing.next_at : guardian_clock() + LEASE_CLIENT_RETRY;
 }
 
-/* Proposes `newer` if it is not empty and all members support it, and otherwise `command`. Returns the exit status. */
-static int propose(struct leased_entry *entry, struct bytes newer, struct bytes command, struct result *out)
+/* Returns the exit status. */
+static int propose(struct leased_entry *entry, struct bytes command, struct result *out)
 {
 	struct client_fact answer;
-	enum error error = newer.size > 0
-		? fallback_propose(&entry->fallback, entry->remote, newer, command, &answer)
-		: remote_ask(entry->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = command}, &answer);
+	enum error error = remote_ask(entry->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = command},
+		&answer);
 
 	if (error != OK)
 		return remote_outcome(entry->remote, error);
@@ -105,20 +100,15 @@ static int read_operands(struct leased_entry *entry)
 /* Returns the exit status. */
 static int acquire(struct leased_entry *entry)
 {
-	struct buffer join = {0}, put = {0};
+	struct buffer command = {0};
 	struct result result = {.outcome = OUTCOME_MALFORMED};
 	int status;
 
-	if (!remote_check_capability(entry->remote, SKILL_HOLDING))
-		return EXIT_PROTOCOL;
 	lease_holder_init(&entry->holder, entry->invocation->settings->common.host_name);
 	lease_client_init(&entry->timing, false, guardian_clock());
-	encode_put(entry, false, &put);
-	if (entry->shape.kind == COLLECTION_SET)
-		lease_join(&join, buffer_bytes(&entry->key), &entry->holder.id, false);
-	status = propose(entry, buffer_bytes(&join), buffer_bytes(&put), &result);
-	buffer_fini(&join);
-	buffer_fini(&put);
+	encode_acquire(entry, false, &command);
+	status = propose(entry, buffer_bytes(&command), &result);
+	buffer_fini(&command);
 	if (status != EXIT_YES || result.outcome == OUTCOME_DONE)
 		return status;
 	if (result.outcome == OUTCOME_FULL)
@@ -143,7 +133,7 @@ static int hold_while_running(struct leased_entry *entry)
 	lease_supervisor_close(&entry->command);
 	remote_deadline(entry->remote, msec_after(remote_now(entry->remote), entry->invocation->settings->common.timeout));
 	lease_end(&command, buffer_bytes(&entry->key), &entry->holder.id);
-	if (propose(entry, bytes_of(NULL, 0), buffer_bytes(&command), &result) != EXIT_YES)
+	if (propose(entry, buffer_bytes(&command), &result) != EXIT_YES)
 		warn("cannot remove the entry; its lease expires %d s after the last renewal", LEASE_DURATION / 1000);
 	buffer_fini(&command);
 	return entry->command.end.status;
@@ -159,7 +149,6 @@ int collection_while_run(const struct collection_invocation *invocation)
 		usage_error("%s --while takes STORE KEY%s -- CMD", invocation->verb, wanted == 2 ? " VALUE" : "");
 	entry.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_FOR_FAILOVER}, &entry.shape);
-	entry.fallback.consequence = "if several processes hold this key, it is removed when the newest one ends";
 	status = remote_free(entry.remote, hold_while_running(&entry));
 	buffer_fini(&entry.key);
 	buffer_fini(&entry.value);

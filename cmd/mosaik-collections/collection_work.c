@@ -145,7 +145,7 @@ static const char *cause_of(enum error reason)
 
 static void on_answer(struct work *work, const struct client_fact *fact)
 {
-	if (fact->reason == ERROR_OLDER_MEMBER || fact->reason == ERROR_BUSY)
+	if (fact->reason == ERROR_BUSY)
 		return;
 	/* A replica that stops causes only a failover. If no other one takes over, check_outage warns. */
 	if (fact->reason != OK && fact->reason != ERROR_GRACEFUL && (work->refusal == OK || work->refusal == ERROR_GRACEFUL))
@@ -159,25 +159,13 @@ static void on_answer(struct work *work, const struct client_fact *fact)
 		work->answered_at = guardian_clock();
 }
 
-/* The list of members is as old as the last failover. Members refuse a claim if it is outdated. */
-static void check_members(struct work *work)
-{
-	work->claim.pool.can_claim = remote_members_have(work->remote, SKILL_JOBS) &&
-		remote_member_has(work->remote, SKILL_JOBS);
-	work->claim.pool.can_report_status = remote_member_has(work->remote, SKILL_JOB_STAMPS) &&
-		remote_has_capabilities(work->remote, SKILL_JOB_STAMPS);
-}
-
 static void receive(struct work *work)
 {
 	struct client_fact fact;
 
-	while (job_claim_receive(&work->claim, &fact)) {
-		if (fact.kind == CLIENT_UP)
-			check_members(work);
-		else if (fact.kind == CLIENT_RESULT)
+	while (job_claim_receive(&work->claim, &fact))
+		if (fact.kind == CLIENT_RESULT)
 			on_answer(work, &fact);
-	}
 }
 
 /* ---- the loop ---- */
@@ -320,7 +308,6 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 
 	job_claim_init_pool(&work->claim, work->remote, options);
 	work->runner = memory_new(options.slots * sizeof *work->runner);
-	check_members(work);
 	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
 		receive(work);
@@ -363,8 +350,6 @@ int collection_work_run(const struct collection_invocation *invocation)
 	snprintf(missing, sizeof missing, "no replica of pqueue '%s' was found", invocation->store);
 	wanted.missing = wanted.waiting == WAITS_FOR_GROUP ? missing : NULL;
 	work.remote = collection_find(invocation, wanted, &shape);
-	if (!remote_check_capability(work.remote, SKILL_HOLDING))
-		return remote_free(work.remote, EXIT_PROTOCOL);
 	work.drain_at = msec_after(remote_started(work.remote), settings->common.timeout);
 	remote_deadline(work.remote, MSEC_NEVER);
 	remote_set_idempotent(work.remote, true);   /* the pool copes with a failover during any request */

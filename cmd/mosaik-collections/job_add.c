@@ -202,8 +202,6 @@ static int prepare(struct job_adder *adder, const char *priority)
 	}
 	pqueue_serial_key(type[PART_KEY], PQUEUE_WALL_MAX * PQUEUE_SERIALS_PER_MSEC, &adder->value);
 	adder->key_size = adder->value.size;
-	if (!remote_check_capability(adder->remote, SKILL_JOB_STAMPS))
-		return EXIT_PROTOCOL;
 	error = remote_ask(adder->remote, &(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG}, &answer);
 	return error == OK ? EXIT_YES : remote_outcome(adder->remote, error);
 }

@@ -37,7 +37,7 @@ bool channel_has_leader(const struct channel *channel)
 	return channel->client.state == MEMBER_CONNECTED && channel->client.leaderless_since == 0;
 }
 
-bool channel_has_skills(struct channel *channel, uint64_t skills)
+static bool members_have(struct channel *channel, uint64_t skills)
 {
 	struct find_query query = channel->client.options.query;
 	struct find_result found;
@@ -50,6 +50,14 @@ bool channel_has_skills(struct channel *channel, uint64_t skills)
 	if (found.outcome == FIND_MEMBER && id_equal(&found.group.id, &channel->client.last_group))
 		channel->skills = found.group.skills;
 	return (channel->skills & skills) == skills;
+}
+
+bool channel_has_capabilities(struct channel *channel, uint64_t skills)
+{
+	if (!members_have(channel, skills))
+		return false;
+	group_client_require(&channel->client, skills);
+	return true;
 }
 
 static bool is_shared(const struct channel *channel)

@@ -76,7 +76,8 @@ void channel_join(struct channel_pool *pool, const struct api_request *request, 
 	struct channel_user *user);
 void channel_leave(struct channel_user *user); /* abandons its call; does nothing without a channel */
 bool channel_has_leader(const struct channel *channel); /* a member is connected, and has not reported that it lacks one */
-bool channel_has_skills(struct channel *channel, uint64_t skills); /* all members do; notices their upgrade */
+/* Like remote_has_capabilities, and notices an upgrade of the members. */
+bool channel_has_capabilities(struct channel *channel, uint64_t skills);
 void channel_retire(struct channel *channel);
 void channel_touch(struct channel *channel); /* after direct use of its client */
 

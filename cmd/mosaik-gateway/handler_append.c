@@ -86,10 +86,9 @@ static void start(struct task *task)
 		task_finish(task);
 }
 
-static bool may_compress(struct task *task, const struct append_task *state)
+static bool may_compress(const struct task *task, const struct append_task *state)
 {
-	return state->form != RECORDS_ARE_PLAIN && !task->request.member[API_NO_COMPRESS].name &&
-		channel_has_skills(task->user.channel, SKILL_V0_6);
+	return state->form != RECORDS_ARE_PLAIN && !task->request.member[API_NO_COMPRESS].name;
 }
 
 static void send_batch(struct task *task, struct append_task *state)

@@ -59,7 +59,6 @@ static void start(struct task *task)
 		.self = &batch->keys};
 	batch->named = count_distinct(buffer_bytes(&batch->keys));
 	task->shows_version = true;
-	(void)task_require(task, list == PAGES_FAILED ? SKILL_RESTORE : 0);
 }
 
 static void step(struct task *task)

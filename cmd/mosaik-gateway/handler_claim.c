@@ -39,7 +39,6 @@ static void start(struct task *task)
 				.host = bytes_of_text(claim->holder.host),
 				.highest = member[API_MAX].number,
 				.tries_max = member[API_RETRY].name ? (uint32_t)member[API_RETRY].number + 1 : 0}});
-	claim->pool.can_claim = task_require(task, SKILL_JOBS | (task->handle.length > 0 ? SKILL_GATE : 0));
 }
 
 static void deliver(struct task *task, const struct job_slot *slot)

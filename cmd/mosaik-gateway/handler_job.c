@@ -18,8 +18,6 @@ static void step(struct task *task)
 	const struct api_handle *lease = &task->handle;
 	const struct api_value *status = &task->request.member[API_STATUS];
 
-	if (!task_require(task, status->name ? SKILL_JOB_STAMPS : SKILL_JOBS))
-		return;
 	((struct job_task *)task->state)->sent_at = task_now(task);
 	if (task->request.action == API_DO_CLAIM)
 		pqueue_renew_for(&task->command, lease->bytes, &lease->id, lease_span(lease->length));

@@ -30,7 +30,6 @@ static void start(struct task *task)
 		.entry = on_job,
 		.self = task};
 	task->shows_version = true;
-	(void)task_require(task, SKILL_JOB_STAMPS);
 }
 
 static void step(struct task *task)

@@ -139,7 +139,7 @@ static void on_lease_ended(struct task *task)
 	task_finish(task);
 }
 
-static void on_older_server(struct task *task, struct lock_task *lock)
+static void on_closed_gate(struct task *task, struct lock_task *lock)
 {
 	task_explain(task, ERROR_OLDER_MEMBER);
 	give_up(task, lock);
@@ -159,7 +159,6 @@ static void on_status(struct task *task, struct lock_task *lock, const struct cl
 		client_status_fini(&status);
 	}
 	lock_client_on_status(&lock->client, is_trusted);
-	lock_client_on_version(&lock->client, !(task->user.channel->skills & SKILL_LOCK_SERVERS));
 }
 
 static bool is_holder(const struct lock_task *lock, const struct lock_standing *standing)
@@ -198,7 +197,7 @@ static void on_result(struct task *task, struct lock_task *lock, const struct cl
 	if (lock->sent == REQUEST_STATUS)
 		on_status(task, lock, fact);
 	else if (fact->reason == ERROR_OLDER_MEMBER)
-		on_older_server(task, lock);
+		on_closed_gate(task, lock);
 	else if (fact->reason != OK || lock_standing_decode(fact->bytes, &standing) != OK)
 		(void)lock_client_on_reply(&lock->client, task_now(task), NULL);
 	else if (lock->sent == REQUEST_PROPOSE)
@@ -271,8 +270,6 @@ static void start(struct task *task)
 	char group[API_NAME_MAX + 1], *name = memcpy(group, task->request.name, sizeof group);
 	struct id history;
 
-	if (task->handle.length > 0 && !task_require(task, SKILL_GATE))
-		return;
 	(void)strsep(&name, "/");
 	lock->id = lock_identity_of_lock(common, group, name ? name : "", NULL);
 	lock->owner = acquires(task) ? lock_identity_new_owner(common) : task->handle.id;

@@ -10,7 +10,7 @@ void handler_mark_query(struct task *task)
 
 	if (!api_operands_publisher(&task->request, &name, &task->error)) {
 		task_finish(task);
-	} else if (task_require(task, SKILL_V0_6)) {
+	} else {
 		stream_query_encode(&(struct stream_query){STREAM_QUERY_MARKS, .id = stream_mark_key(buffer_bytes(&name))},
 			&task->command);
 		task_query(task, SNAPSHOT_NONE);

@@ -20,11 +20,11 @@ static void start(struct task *task)
 static void step(struct task *task)
 {
 	const struct map_txn *txn = task->state;
-	uint64_t skills = map_txn_encode(txn, &task->command);
 
+	map_txn_encode(txn, &task->command);
 	if (txn->reads_step > 0)
 		task_query(task, SNAPSHOT_NONE);
-	else if (task_require(task, skills))
+	else
 		task_propose(task);
 }
 

@@ -14,11 +14,9 @@ static void start(struct task *task)
 	const struct collection_shape *shape = task_shape(task);
 
 	task->shows_version = true;
-	if (api_operands_read(&task->request, shape, operands, &task->error) &&
-		api_operands_part(&task->request.member[API_KEY], shape, PART_KEY, &operands->call.part[PART_KEY],
+	if (!api_operands_read(&task->request, shape, operands, &task->error) ||
+		!api_operands_part(&task->request.member[API_KEY], shape, PART_KEY, &operands->call.part[PART_KEY],
 			&task->error))
-		(void)task_require(task, SKILL_JOBS);
-	else
 		task_finish(task);
 }
 

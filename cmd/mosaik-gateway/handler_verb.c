@@ -24,9 +24,8 @@ static void start(struct task *task)
 		task_finish(task);
 		return;
 	}
-	if (!channel_has_skills(task->user.channel, verb_capabilities(call)))
+	if (!channel_has_capabilities(task->user.channel, verb_capabilities(call)))
 		(void)verb_fall_back(call);
-	(void)task_require(task, verb_capabilities(call));
 }
 
 static bool continues_snapshot(const struct verb_call *call)

@@ -120,10 +120,6 @@ static void start(struct task *task)
 	watch->phase = WATCH_VERSION;
 	if (!read_filter(task, watch))
 		task_finish(task);
-	else if (task->request.member[API_OUTCOMES].name)
-		(void)task_require(task, SKILL_JOBS);
-	else if (shows_revisions(task))
-		(void)task_require(task, SKILL_GATE);
 }
 
 static void follow(struct task *task, struct watch_task *watch)

@@ -241,16 +241,6 @@ void task_propose(struct task *task)
 	task_call(task, (struct client_request){.kind = REQUEST_PROPOSE});
 }
 
-bool task_require(struct task *task, uint64_t skills)
-{
-	if (!channel_has_skills(task->user.channel, skills)) {
-		task_fail(task, ERROR_OLDER_MEMBER);
-		return false;
-	}
-	group_client_require(&task->user.channel->client, skills);
-	return true;
-}
-
 /* ---- turns ---- */
 
 bool task_take_turn(struct task *task, struct bytes key)

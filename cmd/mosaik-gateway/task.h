@@ -81,8 +81,6 @@ void task_hand_over(struct task *task, const struct task_handler *handler); /* r
 void task_call(struct task *task, struct client_request request);
 void task_query(struct task *task, enum client_snapshot snapshot);
 void task_propose(struct task *task);
-/* Returns whether all members have these capabilities (skill.h). Otherwise finishes the task. */
-bool task_require(struct task *task, uint64_t skills);
 /* Tasks with the same kind of channel, store and key take turns. Returns false until it is this one's, which wakes it. */
 bool task_take_turn(struct task *task, struct bytes key);
 void task_pass_turn(struct task *task);

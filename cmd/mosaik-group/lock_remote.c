@@ -294,7 +294,6 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 		note_trusted(run, &status, verdict);
 	client_status_fini(&status);
 	lock_client_on_status(&run->lock_client, !run->is_untrusted);
-	lock_client_on_version(&run->lock_client, !remote_members_have(run->remote, SKILL_LOCK_SERVERS));
 }
 
 #define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"
@@ -324,8 +323,7 @@ static void warn_wait(struct remote_lock *run, const struct lock_standing *stand
 	if (!standing->is_open)
 		warn("waiting: " PAUSE_TEXT, standing->wait / 1000);
 	else if (run->lock_client.is_ours)
-		warn("waiting: " WAIT_TEXT " for up to %" PRIu64 " s%s", standing->wait / 1000,
-			run->lock->settings->try ? "; --try waits, too, because a lock server has an older version" : "");
+		warn("waiting: " WAIT_TEXT " for up to %" PRIu64 " s", standing->wait / 1000);
 }
 
 static void refused(struct remote_lock *run, const struct lock_standing *standing)

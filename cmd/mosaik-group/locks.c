@@ -96,28 +96,14 @@ static int print_locks(const struct group_settings *settings, struct bytes answe
 static int list(const struct group_settings *settings, struct remote *remote)
 {
 	const struct common *common = &settings->common;
-	const uint64_t needed = settings->expired ? SKILL_V0_6 : SKILL_LOCK_LIST;
 	struct buffer query = {0};
 	struct client_fact answer;
 	enum error error;
 
-	remote_require(remote, needed);
-	if (!remote_member_has(remote, needed) && !remote_move(remote)) {
-		report("older-member", NULL, "all lock servers run an older version, which cannot list %s: upgrade one",
-			settings->expired ? "grace periods" : "locks");
-		return EXIT_PROTOCOL;
-	}
-	if (settings->expired) {
+	if (settings->expired)
 		buffer_append(&query, LOCK_LIST_GRACE_QUERY);
-	} else if (remote_member_has(remote, SKILL_GATE)) {
-		remote_require(remote, SKILL_LOCK_LIST | SKILL_GATE);
+	else
 		lock_list_encode_timed_query(host_access_peek(common) != NULL, &query);
-	} else if (host_access_peek(common) && remote_member_has(remote, SKILL_CERTIFIED_NAMES)) {
-		remote_require(remote, SKILL_LOCK_LIST | SKILL_CERTIFIED_NAMES);
-		lock_list_encode_certified_query(&query);
-	} else {
-		lock_list_encode_query(&query);
-	}
 	error = remote_ask(remote,
 		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)}, &answer);
 	buffer_fini(&query);

@@ -281,8 +281,6 @@ int propose_run(const struct invocation *invocation)
 			.is_brief = is_text,
 			.permission = ACCESS_WRITE,
 			.waiting = is_text ? WAITS_FOR_RESULT : WAITS_WHILE_RESPONSIVE});
-	if (settings->atomic && !remote_check_capability(propose.remote, SKILL_UNITS))
-		return remote_free(propose.remote, EXIT_PROTOCOL);
 	propose.output = output_open(runtime_loop(remote_runtime(propose.remote)), STDOUT_FILENO, printed_wake, NULL);
 	if (is_text)
 		enqueue(&propose, bytes_of_text(invocation->operand[0]));

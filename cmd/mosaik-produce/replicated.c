@@ -272,8 +272,7 @@ static void store_first_run(struct publication *self)
 
 static enum appender_batching choose_batching(const struct publication *self)
 {
-	if (self->settings->no_compress ||
-		(self->forwarder.appender.phase != APPENDER_STARTING && !remote_member_has(self->remote, SKILL_V0_6)))
+	if (self->settings->no_compress)
 		return APPENDER_PLAIN;
 	return self->settings->files.count > 0 ? APPENDER_PACED : APPENDER_COMPRESSED;
 }
@@ -574,8 +573,6 @@ int replicated_run(const struct produce_settings *settings, const char *stream)
 	self.common.has_timeout = true; /* the loop below ends the wait for a leader */
 	self.remote = settings->data ? remote_start(&wanted) : remote_find(&wanted);
 	memory_wipe(&own, sizeof own);
-	if (settings->as && !remote_check_capability(self.remote, SKILL_V0_6))
-		return remote_free(self.remote, EXIT_PROTOCOL);
 	self.stop_at = remote_session(self.remote)->deadline;
 	remote_deadline(self.remote, MSEC_NEVER);
 	remote_capture_signals(self.remote, &self.signal);

@@ -30,9 +30,7 @@ static bool read_marks(struct stream_client *client, struct id key, struct strea
 {
 	struct bytes answer;
 
-	if (!remote_check_capability(client->remote, SKILL_V0_6))
-		client->status = EXIT_PROTOCOL;
-	else if (client->info.intake == STREAM_IS_RESTORING)
+	if (client->info.intake == STREAM_IS_RESTORING)
 		verbs_report_rejected(client);
 	return verbs_query(client, (struct stream_query){STREAM_QUERY_MARKS, .id = key}, &answer) &&
 		verbs_check(client, stream_marks_decode(answer, out));

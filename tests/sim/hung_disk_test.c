@@ -359,7 +359,6 @@ static void start_user(struct run *run, struct user *user, msec now)
 		&(struct lock_client_options){.name = bytes_of(&user->lock_name, 1), .owner = user->owner, .token = 1});
 	job_pool_init(&user->pool,
 		&(struct job_pool_options){.shape = shape, .slots = 1, .jobs_max = 1, .take.holder = user->owner});
-	user->pool.can_claim = true;
 	if (run->fault == FAULT_EXPIRY)
 		user->pool.claim_at = now + IDLE_WORKER;
 }

@@ -424,7 +424,6 @@ static void start_worker(struct pool_world *world, struct pool_worker *worker)
 	bytes_put_be64(options.take.holder.byte + 8, rng_next(&world->rng));
 	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
 	job_pool_init(&worker->pool, &options);
-	worker->pool.can_claim = worker->pool.can_report_status = true;
 	trace(world, worker, "starts; slots:", options.slots);
 }
 

@@ -297,7 +297,6 @@ void lock_host_on_reply(struct lockers *lockers, const struct lock_message *mess
 					: message->for_waiter));
 	else
 		event = lock_client_on_reply(&host->lock_client, now, message->is_known ? &message->standing : NULL);
-	lock_client_on_version(&host->lock_client, false);
 	if (event == LOCK_CLIENT_TOO_EARLY)
 		lock_client_end(&host->lock_client, now, false);
 	else if (event == LOCK_CLIENT_RENEWED && !host->job.is_ended)

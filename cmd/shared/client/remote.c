@@ -331,16 +331,11 @@ enum error remote_status(const struct client_fact *fact, struct client_status *o
 	return error;
 }
 
-bool remote_members_have(const struct remote *remote, uint64_t skills)
-{
-	return (remote->client.found.group.skills & skills) == skills;
-}
-
 bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 {
-	if (!remote_members_have(remote, skills))
+	if ((remote->client.found.group.skills & skills) != skills)
 		return false;
-	remote_require(remote, skills);
+	group_client_require(&remote->client, skills);
 	return true;
 }
 
@@ -364,24 +359,6 @@ void remote_pin_group(struct remote *remote)
 	id_format(&remote->client.last_group, remote->pinned);
 	remote->wanted.id = remote->pinned;
 	group_client_pin(&remote->client, remote->pinned);
-}
-
-void remote_require(struct remote *remote, uint64_t skills)
-{
-	group_client_require(&remote->client, skills);
-}
-
-bool remote_check_capability(struct remote *remote, uint64_t skill)
-{
-	/* Such a member checks the others itself, and knows whether the queue has already excluded the older ones. */
-	if (skill == SKILL_JOB_STAMPS && remote_member_has(remote, skill)) {
-		remote_require(remote, skill);
-		return true;
-	}
-	if (remote_has_capabilities(remote, skill))
-		return true;
-	(void)remote_outcome(remote, ERROR_OLDER_MEMBER);
-	return false;
 }
 
 /* ---- opening and closing ---- */
@@ -430,7 +407,6 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		struct id history = history_text_parse("--history", wanted->history);
 
 		options.access = client_one_history(&history);
-		options.query.skills = SKILL_HISTORIES; /* an older member would answer for any history */
 	}
 	options.query.is_on_this_host = common->no_local ? NULL : local_has_node;
 	options.query.network = &common->network;

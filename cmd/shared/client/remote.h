@@ -88,15 +88,10 @@ const struct catalog *remote_catalog(const struct remote *remote);
  * without them is dialled.
  */
 bool remote_has_capabilities(struct remote *remote, uint64_t skills);
-/* Like remote_has_capabilities, but members without the capabilities may still be dialled later. */
-bool remote_members_have(const struct remote *remote, uint64_t skills);
 /* Whether the current member has these capabilities. */
 bool remote_member_has(const struct remote *remote, uint64_t skills);
 void remote_pin_group(struct remote *remote); /* after CLIENT_UP: never fail over to another group of the same name */
 void remote_follow_successor(struct remote *remote); /* in each turn: moves that pin on once its group is destroyed */
-void remote_require(struct remote *remote, uint64_t skills); /* no member without them is dialled from now on */
-/* Like remote_has_capabilities, but prints an error if it returns false. */
-bool remote_check_capability(struct remote *remote, uint64_t skill);
 /* From now on INT, TERM and HUP are stored in *number, for forwarding to a child command, and do not cancel the client. */
 void remote_capture_signals(struct remote *remote, int *number);
 
@@ -108,7 +103,7 @@ void remote_capture_signals(struct remote *remote, int *number);
 MUST_CHECK enum error remote_ask(struct remote *remote, const struct client_request *request, struct client_fact *answer);
 /* Fetches the group's faults (troubles.h) from these peers and all nodes that list it. Only remote_free may follow. */
 void remote_ask_troubles(struct remote *remote, const struct id *peer, size_t count, struct troubles *out);
-/* Fetches the histories of the group; the member needs SKILL_HISTORIES. Returns the exit status, as remote_outcome does. */
+/* Fetches the histories of the group. Returns the exit status, as remote_outcome does. */
 int remote_histories(struct remote *remote, struct client_histories *out);
 /* Prints an error unless `reason` is OK. Returns the exit status. */
 int remote_outcome(struct remote *remote, enum error reason);

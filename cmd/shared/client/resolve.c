@@ -168,9 +168,6 @@ int resolve_discard(struct remote_wanted wanted, const char *discard, msec linge
 	wanted.is_brief = true;
 	wanted.access = REMOTE_ANY_HISTORY;
 	resolution.remote = remote_find(&wanted);
-	if (!remote_member_has(resolution.remote, SKILL_HISTORIES))
-		return remote_free(resolution.remote, remote_outcome(resolution.remote, ERROR_OLDER_MEMBER));
-	remote_require(resolution.remote, SKILL_HISTORIES);
 	status = run(&resolution);
 	if (common.has_timeout)
 		linger = msec_min(linger, common.timeout - (remote_now(resolution.remote) - remote_started(resolution.remote)));

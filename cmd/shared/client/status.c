@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "core/base/memory.h"
-#include "client/group/older_status.h"
 #include "client/survey/peer_name.h"
 #include "cmd/shared/options/history_text.h"
 #include "cmd/shared/stdio/listing.h"
@@ -98,8 +97,7 @@ static struct conflicts find_conflicts(const struct status_view *status_view, co
 	struct conflicts conflicts = {.count = 0};
 	struct client_histories histories;
 
-	if (!status->frozen || !remote_member_has(status_view->remote, SKILL_HISTORIES) ||
-		remote_histories(status_view->remote, &histories) != EXIT_YES || histories.count == 1)
+	if (!status->frozen || remote_histories(status_view->remote, &histories) != EXIT_YES || histories.count == 1)
 		return conflicts;
 	for (; conflicts.count < histories.count; conflicts.count++)
 		history_text(&histories.history[conflicts.count], conflicts.line[conflicts.count]);
@@ -303,7 +301,6 @@ static int show_once(struct status_view *status_view, struct remote *remote)
 		return remote_outcome(remote, error);
 	if (remote_status(&answer, &status) != OK)
 		return EXIT_PROTOCOL;
-	older_status_correct(status_view->catalog, &status);
 	result = print(status_view, &status);
 	client_status_fini(&status);
 	return result;

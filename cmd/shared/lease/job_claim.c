@@ -9,9 +9,7 @@
 
 void job_claim_init_pool(struct job_claim *claim, struct remote *remote, struct job_pool_options options)
 {
-	*claim = (struct job_claim){.remote = remote,
-		.fallback = {.consequence = "a job that is changed while it runs may start on a second worker at once, "
-					    "and MOSAIK_TOKEN may be lower than in an earlier history"}};
+	*claim = (struct job_claim){.remote = remote};
 	lease_holder_init(&claim->holder, remote_session(remote)->common->host_name);
 	options.take.holder = claim->holder.id;
 	options.take.host = bytes_of_text(claim->holder.host);
@@ -39,8 +37,6 @@ static bool next_request(struct job_claim *claim, struct job_slot *slot, struct 
 		out->kind = REQUEST_QUERY;
 		out->level = QUERY_STRONG;
 	}
-	if (slot->state == JOB_CLAIMING && !slot->is_claim)
-		fallback_activate(&claim->fallback);
 	return kind != JOB_REQUEST_NONE;
 }
 
@@ -82,11 +78,7 @@ bool job_claim_receive(struct job_claim *claim, struct client_fact *fact)
 
 int job_claim_fault(const struct job_claim *claim)
 {
-	if (claim->pool.fault != ERROR_OLDER_MEMBER)
-		return claim->pool.fault == OK ? EXIT_YES : remote_malformed();
-	report("refused", (const char *const[]){"upgrade and start all replicas, or remove the job with rm", NULL},
-		"the next job is larger than %u KiB, which an older version cannot take", STATE_RESULT_MAX / 1024);
-	return EXIT_DATA;
+	return claim->pool.fault == OK ? EXIT_YES : remote_malformed();
 }
 
 int job_claim_take(struct job_claim *claim)
@@ -95,17 +87,9 @@ int job_claim_take(struct job_claim *claim)
 	int status = EXIT_YES;
 
 	job_pool_on_change(pool, bytes_of(NULL, 0));   /* the caller does not pass on changes */
-	while (status == EXIT_YES && !job_pool_start(pool, guardian_clock(), pool->slot)) {
-		pool->can_claim = remote_has_capabilities(claim->remote, SKILL_JOBS);
+	while (status == EXIT_YES && !job_pool_start(pool, guardian_clock(), pool->slot))
 		status = job_claim_ask(claim, pool->slot->state == JOB_WAITING);
-	}
 	return status;
-}
-
-/* Whether the pool has an older form of the slot's request. */
-static bool has_fallback(const struct job_slot *slot)
-{
-	return slot->state == JOB_CLAIMING ? slot->is_claim : slot->state == JOB_RETURNING && slot->status != LEASE_NO_STATUS;
 }
 
 int job_claim_ask(struct job_claim *claim, bool is_idempotent)
@@ -126,7 +110,7 @@ int job_claim_ask(struct job_claim *claim, bool is_idempotent)
 			"the queue is overloaded, or waits for the workers of another history to stop; no job was taken");
 		return EXIT_TEMPORARY;
 	}
-	if (error != OK && !(error == ERROR_OLDER_MEMBER && has_fallback(slot)))
+	if (error != OK)
 		return remote_outcome(claim->remote, error);
 	answer.ticket = UINT64_MAX;   /* the remote has already matched the answer to the request */
 	job_pool_sent(&claim->pool, guardian_clock(), slot, answer.ticket);
@@ -141,7 +125,6 @@ int job_claim_remove(struct job_claim *claim, bool highest, struct buffer *resul
 
 	claim->pool.options.take.highest = highest;
 	claim->pool.options.last_key = true;
-	claim->fallback.has_warned = true;      /* job_claim_fault explains the only consequence */
 	do {
 		int status = job_claim_take(claim);
 

@@ -4,7 +4,7 @@
 #ifndef CMD_JOB_CLAIM_H
 #define CMD_JOB_CLAIM_H
 
-#include "cmd/shared/lease/fallback.h"
+#include "cmd/shared/client/remote.h"
 #include "cmd/shared/lease/lease_holder.h"
 #include "stores/jobs/job_pool.h"
 
@@ -12,7 +12,6 @@ struct job_claim {
 	struct remote *remote;   /* borrowed */
 	struct job_pool pool;
 	struct lease_holder holder;
-	struct fallback fallback;
 };
 
 /* Fills in the holder and the host of options.take. */

@@ -18,12 +18,12 @@ void lock_notes_publish_peer(struct node *node, msec now, const struct dial *pee
 void lock_notes_publish_pause(struct node *node, msec now, bool is_paused);
 void lock_notes_publish_grace(struct node *node, msec now, enum lock_grace grace);
 
-enum lock_grace lock_notes_grace(const struct card *card); /* LOCK_GRACE_NONE for a server of an older version */
+enum lock_grace lock_notes_grace(const struct card *card);
 bool lock_notes_is_paused(const struct card *card);
 bool lock_notes_is_server(const struct card *card);
-bool lock_notes_is_visitor(const struct card *card);   /* false for a server of an older version */
+bool lock_notes_is_visitor(const struct card *card);
 bool lock_notes_is_named(const struct catalog *catalog); /* this node, by another lock server */
-/* Returns whether the server names the peer by this address. false for a server of an older version. */
+/* Returns whether the server names the peer by this address. */
 bool lock_notes_names_at(const struct card *card, const struct id *peer, const struct address *address);
 /* Returns whether the server has published a history, and it is not this one. */
 bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage);

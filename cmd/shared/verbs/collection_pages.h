@@ -4,7 +4,7 @@
  *      while (pages_ask(&pages, &query))       the next question
  *              pages_answer(&pages, position, answer)       its answer: each entry to `entry`
  *
- * The pages of one snapshot (collections/export.h) have the same version. After a failover, or with an older member, `first`
+ * The pages of one snapshot (collections/export.h) have the same version. After a failover, `first`
  * and `last` show whether the store changed in between.
  */
 #ifndef CMD_COLLECTION_PAGES_H
@@ -45,7 +45,7 @@ struct collection_pages {
 
 /* Appends the next question. Returns false if everything was read. */
 bool pages_ask(struct collection_pages *pages, struct buffer *query);
-/* Appends the question that was not answered, for example without with_states now. */
+/* Appends the query for the current page. */
 void pages_ask_again(const struct collection_pages *pages, struct buffer *query);
 /* ERROR_MALFORMED: the answer makes no sense. */
 MUST_CHECK enum error pages_answer(struct collection_pages *pages, uint64_t position, struct bytes answer);

@@ -197,17 +197,7 @@ static bool uses_revisions(const struct verb_call *call)
 
 uint64_t verb_capabilities(const struct verb_call *call)
 {
-	uint64_t skills = uses_revisions(call) || call->verb->bare == pqueue_dismiss ? SKILL_GATE : 0;
-
-	if (call->options->ttl > 0)
-		skills |= call->verb->other == verb_encode_swap ? SKILL_JOBS : SKILL_HOLDING;
-	if (call->options->delay > 0 || call->verb->shown == SHOWN_TTL)
-		skills |= SKILL_RESTORE;
-	if (verb_is_push(call->verb))
-		skills |= SKILL_JOB_STAMPS;
-	if (compares_job(call) && call->push_step == PUSH_STEP_NONE)
-		skills |= SKILL_V0_8;
-	return skills;
+	return compares_job(call) && call->push_step == PUSH_STEP_NONE ? SKILL_V0_8 : 0;
 }
 
 bool verb_takes(const struct verb *verb, size_t count)
@@ -354,7 +344,7 @@ static void encode_revised(const struct verb_call *call, struct buffer *out)
 		map_step_put(&txn.steps, &(struct map_step){MAP_STEP_REVISION, key, bytes_of(required, sizeof required)});
 	map_step_put(&txn.steps, &(struct map_step){call->verb->parts == map_put ? MAP_STEP_PUT : MAP_STEP_DELETE, key,
 		buffer_bytes(&call->part[PART_VALUE])});
-	(void)map_txn_encode(&txn, out);
+	map_txn_encode(&txn, out);
 	buffer_fini(&txn.steps);
 }
 

@@ -172,7 +172,7 @@ bool verb_is_swap(const struct verb *verb);   /* cas */
 bool verb_is_push(const struct verb *verb);
 /* Returns the conditions (collections/pqueue_intake.h) of `add` and `load`. `push` may have one more. */
 unsigned verb_conditions(const struct verb_options *options);
-/* Returns the capabilities (skill.h) that every member needs for this call. */
+/* Returns the capabilities (skill.h) that every member needs for this call, beyond those of the previous release. */
 uint64_t verb_capabilities(const struct verb_call *call);
 /*
  * For a store that lacks those capabilities, or has refused the request with ERROR_OLDER_MEMBER. Returns whether the call

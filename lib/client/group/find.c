@@ -14,15 +14,7 @@
 #define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
 /* The member with the highest sum is preferred. */
-enum {
-	RANK_ANY = 1,
-	RANK_THIS_HOST = 2,
-	RANK_NEAREST = 4,
-	RANK_STAMPS = 8,
-	RANK_CURRENT = 16,
-	RANK_CHOSEN = 32,
-	RANK_MACHINE = 64
-};
+enum { RANK_ANY = 1, RANK_THIS_HOST = 2, RANK_NEAREST = 4, RANK_MACHINE = 8 };
 
 struct find_search {
 	const struct find_query *query;
@@ -119,13 +111,10 @@ static void consider(struct find_search *search, const struct card *card, const 
 	group = group_of(search, id, types);
 	group->members++;
 	group->machines += has_machine;
-	group->skills &= card->skills | query->assumed;
+	group->skills &= card->skills;
 	rank |= has_machine ? RANK_MACHINE : 0;
 	if (id_equal(&card->peer, query->nearest))
-		rank |= query->is_nearest_chosen ? RANK_CHOSEN : RANK_NEAREST;
-	/* A member of an older version may be excluded from its group. */
-	rank |= (card->skills & SKILL_HISTORIES) != 0 ? RANK_CURRENT : 0;
-	rank |= (card->skills & SKILL_JOB_STAMPS) != 0 && strcmp(query->kind, "pqueue") == 0 ? RANK_STAMPS : 0;
+		rank |= RANK_NEAREST;
 	/* The check reads a file, so skip it for a member that cannot be the best. */
 	if ((rank | RANK_THIS_HOST) > group->rank && query->is_on_this_host &&
 		query->is_on_this_host(query->network, &card->peer))

@@ -24,9 +24,7 @@ struct find_query {
 	const struct id_table *barred;  /* by peer: the same, for all its groups; NULL: none */
 	const struct id *nearest;       /* preferred, because it is already connected */
 	uint64_t skills;                /* skill.h: members that lack one of these are not picked */
-	uint64_t assumed;               /* skill.h: an entry that lacks these does not lower found_group.skills */
 	bool needs_machine;             /* if any member runs the state machine, select only such a member */
-	bool is_nearest_chosen;         /* the user has named `nearest`, so it is preferred even if its version is older */
 	/* A member on this host is preferred next, because no network failure can strand a write there. NULL: no preference. */
 	bool (*is_on_this_host)(const struct id *network, const struct id *peer);
 	const struct id *network;
@@ -56,7 +54,7 @@ struct id find_listing(const struct id *peer, const struct id *group);
 void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out);
 
 #define FIND_OLDER_SIZE 256
-/* Names the listed members of a group that lack a capability of stores, as "HOST (ID), ...". Returns their number. */
+/* Names the listed members of a group that run an older version, as "HOST (ID), ...". Returns their number. */
 size_t find_older_members(const struct catalog *catalog, const struct id *group, char out[FIND_OLDER_SIZE]);
 
 #endif

@@ -673,7 +673,7 @@ static bool on_scout(struct group_client *client, msec now, struct client_fact *
 	struct client *scout = client->scout;
 	bool is_revisit = client->state == MEMBER_DIALLING;
 	bool takes_over = is_revisit || (can_move(client) && !awaits_snapshot_page(client)) ||
-		(group_client_session_may_move(client) && client_has_session(scout));
+		group_client_session_may_move(client);
 
 	if (fact->kind == CLIENT_UP) {
 		request_health(client, scout);
@@ -795,10 +795,6 @@ static bool dispatch(struct group_client *client, msec now, const struct client 
 	if (client->state == MEMBER_PROBING)
 		return fact->kind == CLIENT_RESULT && on_probe(client, now, fact);
 	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
-	if (client->session.pending > 0 && !client_has_session(client->link)) {
-		on_down(client, now, ERROR_OLDER_MEMBER); /* it was downgraded since it was listed */
-		return false;
-	}
 	close_slow(client);
 	group_client_close(client, &client->scout);
 	if (client->probe == PROBE_NONE)
@@ -853,7 +849,7 @@ void group_client_note_request(struct group_client *client, const struct client_
 
 uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request)
 {
-	struct client_request sent = group_client_adapt(client, &client->member, request);
+	struct client_request sent = *request;
 	uint64_t prefetched;
 
 	if (client->state != MEMBER_CONNECTED)

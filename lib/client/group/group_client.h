@@ -29,7 +29,7 @@
  * leader takes over, unless a request is in flight that must not be repeated. Such a write stays with its member.
  * If the member then refuses it for lack of a leader, it goes to the member that the scout found (the standby).
  *
- * With options.has_session, calls and resendable writes go through write_session.h if the member supports that. They stay in
+ * With options.has_session, calls and resendable writes go through write_session.h. They stay in
  * flight when the link ends or the scout takes over, and the next member delivers their results.
  *
  * Two shortcuts save a round trip each. Neither changes which member is selected or what the caller sees:
@@ -57,7 +57,7 @@ enum group_client_target {
 	TARGET_ANY,      /* any member; one with a leader is preferred */
 	TARGET_QUORUM,   /* the same, but while `wait` lasts, the first member must prove that it has a quorum */
 	TARGET_LOCAL,    /* any member, whose local state suffices */
-	TARGET_SEED,     /* the same, but the node that sent the catalog is preferred even if its version is older */
+	TARGET_SEED,     /* the same, but the node that sent the catalog is preferred */
 	TARGET_LEADER,   /* the leader itself; see group_client_init_direct */
 	TARGET_PEER      /* only `peer`; likewise */
 };

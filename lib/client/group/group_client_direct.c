@@ -3,8 +3,6 @@
  */
 #include "client/group/group_client_internal.h"
 
-#include "client/group/older_status.h"
-
 /* Picks the last known leader, or else any listed member. A silent peer is picked only if no other member is listed. */
 static bool pick(struct group_client *client)
 {
@@ -36,7 +34,7 @@ static void dial(struct group_client *client, msec now, const struct ticket_poli
 	client->state = MEMBER_DIALLING;
 	client->check_at = msec_after(now, client->options.wait);
 	if (client->options.target == TARGET_LEADER)
-		group_client_ask(client, client->link, group_client_adapt(client, &client->member, &health));
+		group_client_ask(client, client->link, health);
 }
 
 static void fail(struct group_client *client, enum error reason)
@@ -110,7 +108,6 @@ static enum error on_status(struct group_client *client, struct bytes bytes)
 
 	if (client_status_decode(bytes, &answer) != OK)
 		return ERROR_MALFORMED;
-	older_status_correct(node_catalog(client->node), &answer);
 	client_status_fini(options->status);
 	*options->status = answer;
 	if (answer.status.role == RAFT_IS_LEADER && answer.status.online &&

@@ -5,26 +5,9 @@
 
 #include <stdio.h>
 
-#include "mesh/access/access.h"
 #include "core/base/memory.h"
 #include "mesh/discovery/group_name.h"
 #include "consensus/service/client_wire.h"
-
-/* An older member would close the link. It answers from its current state instead. */
-struct client_request group_client_adapt(const struct group_client *client, const struct id *member,
-	const struct client_request *request)
-{
-	uint64_t skills = catalog_skills(node_catalog(client->node), member);
-	struct client_request adapted = *request;
-
-	if (!(skills & SKILL_SNAPSHOT_READS))
-		adapted.snapshot = SNAPSHOT_NONE;
-	if (!(skills & SKILL_CHAINS))
-		adapted.is_chained = false;
-	if (adapted.kind == REQUEST_HEALTH && !(skills & SKILL_HEALTH))
-		adapted.kind = REQUEST_STATUS;
-	return adapted;
-}
 
 struct client *group_client_open(struct group_client *client, msec now, const struct id *group, const struct id *member)
 {
@@ -59,7 +42,6 @@ static struct client *open_with_prefetch(struct group_client *client, msec now, 
 	if (!options->predict || options->target == TARGET_QUORUM || client->connections > 0 || client->slow_count > 0 ||
 		!options->predict(options->predict_self, found->types, &request) || !client_is_read(request.kind))
 		return link;
-	request = group_client_adapt(client, &found->peer, &request);
 	request.ticket = ++client->ticket;
 	forget_prefetch(client);
 	client->prefetch.link = link;
@@ -90,7 +72,6 @@ void group_client_on_hello(struct group_client *client, msec now, const struct i
 		return;
 	query.tried = &client->tried;
 	query.nearest = peer;
-	query.is_nearest_chosen = client->options.target == TARGET_SEED;
 	find_member(node_catalog(client->node), &query, &found);
 	if (found.outcome != FIND_MEMBER || !id_equal(&found.group.peer, peer))
 		return;
@@ -132,15 +113,11 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 
 	if (client->connections > 0)
 		query.types = client->types;
-	if (client->session.pending > 0)
-		query.skills |= SKILL_SESSIONS;
 	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
 	query.tried = &client->tried;
 	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;
-	query.is_nearest_chosen = client->options.target == TARGET_SEED;
 	query.ignored = &client->unprotected;
 	query.barred = &client->barred;
-	query.assumed = access_is_enforcing(node_access(client->node)) ? SKILLS_OF_CERTIFIED : 0;
 	find_member(node_catalog(client->node), &query, &client->found);
 	note_unprotected(client);
 	if (client->found.outcome != FIND_MEMBER)

@@ -50,9 +50,6 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 /* Takes the types from the entry of the connected member, which has shown its permission. */
 void group_client_fix_types(struct group_client *client);
 void group_client_close(struct group_client *client, struct client **link);   /* sets *link to NULL */
-/* Returns the request in the form that this member supports. */
-struct client_request group_client_adapt(const struct group_client *client, const struct id *member,
-	const struct client_request *request);
 /* Returns the ticket of the prefetched read if it equals this request, which then need not be sent. Otherwise returns 0. */
 uint64_t group_client_claim_prefetch(struct group_client *client, const struct client_request *request);
 /* Returns whether the fact is the result of a prefetched read that was not claimed. */

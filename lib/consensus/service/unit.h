@@ -9,11 +9,9 @@
 
 #include "core/base/blob.h"
 #include "core/base/error.h"
-#include "core/wire/skill.h"
 
 #define UNIT_COMMANDS_MAX 1024
 #define UNIT_SIZE_MAX 1000000     /* bytes in all commands; with their heads they fit into one entry */
-#define SKILL_UNITS SKILL_HEALTH  /* both are new in the same version */
 
 /* The value of client_request.unit for command `number` of `count`. Numbers start at 1. */
 static inline uint64_t unit_position(uint64_t number, uint64_t count)

@@ -89,7 +89,7 @@ static bool reads_revisions(struct bytes query)
 void revision_prerequisite(const void *self, struct bytes query, struct buffer *command)
 {
 	if (((const struct collection *)self)->base_revision == 0 && reads_revisions(query))
-		(void)map_txn_encode(&(struct map_txn){.wants_revision = true}, command);
+		map_txn_encode(&(struct map_txn){.wants_revision = true}, command);
 }
 
 void revision_strip_change(struct bytes encoded, struct buffer *out)

@@ -78,7 +78,7 @@ void map_transaction(struct buffer *out, struct bytes steps)
 	command_with_bytes(out, MAP_TRANSACTION, steps);
 }
 
-uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out)
+void map_txn_encode(const struct map_txn *txn, struct buffer *out)
 {
 	struct bytes steps = buffer_bytes(&txn->steps), rest = steps;
 	bool has_revisions = txn->wants_revision;
@@ -88,7 +88,7 @@ uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out)
 	for (uint64_t n = 1; txn->reads_step > 0 && map_step_next(&rest, &step); n++) {
 		if (n == txn->reads_step) {
 			map_get(out, step.key);
-			return 0;
+			return;
 		}
 	}
 	while (!has_revisions && map_step_next(&rest, &step))
@@ -97,13 +97,12 @@ uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out)
 		command_head(out, REVISION_TRANSACTION, 2);
 		cbor_put_uint(out, txn->ttl);
 		cbor_put_bytes(out, steps);
-		return SKILL_GATE;
+		return;
 	}
 	map_transaction(txn->ttl > 0 ? &plain : out, steps);
 	if (txn->ttl > 0)
 		lease_with_lifetime(out, txn->ttl, buffer_bytes(&plain));
 	buffer_fini(&plain);
-	return txn->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS;
 }
 
 bool map_txn_respell(struct map_txn *txn, enum type value_type, struct result *result)

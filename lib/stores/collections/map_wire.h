@@ -67,8 +67,8 @@ struct map_txn {
 	uint64_t reads_step;             /* not 0: the next request is a query for the key of this step, counted from 1 */
 	uint64_t respelled;              /* steps, since the last command */
 };
-/* Appends its next request, and returns the capabilities that every member needs for that. */
-uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out);
+/* Appends its next request. */
+void map_txn_encode(const struct map_txn *txn, struct buffer *out);
 /*
  * Applies result_respells to the condition that failed, after reading a value that the result left out. If that helps, it
  * reads and respells the later conditions too, so that they cost no command each.

@@ -111,24 +111,20 @@ static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, 
 	enter(slot, JOB_CLAIMING);
 	slot->holder = take.holder;
 	slot->version = 0;
-	slot->is_claim = pool->can_claim && !pool->was_refused;
 	lease_client_init(&slot->timing, true, now);
-	if (slot->is_claim && take.tries_max > 0)
+	if (take.tries_max > 0)
 		lease_client_require_renewal(&slot->timing);
 	pool->may_have_jobs = false;
-	if (slot->is_claim)
-		lease_claim(out, &take, pool->options.last_key);
-	else
-		lease_take(out, &take);
+	lease_claim(out, &take, pool->options.last_key);
 }
 
-static void put_return(const struct job_pool *pool, const struct job_slot *slot, struct buffer *out)
+static void put_return(const struct job_slot *slot, struct buffer *out)
 {
 	struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
 
 	if (slot->verdict != JOB_FAILED)
 		lease_requeue(out, key, &slot->holder, 0, true);
-	else if (pool->can_report_status && slot->status != LEASE_NO_STATUS)
+	else if (slot->status != LEASE_NO_STATUS)
 		lease_fail(out, key, &slot->holder, job_backoff(slot->attempt), (uint8_t)slot->status);
 	else
 		lease_requeue(out, key, &slot->holder, job_backoff(slot->attempt), false);
@@ -163,7 +159,7 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 		lease_end(out, key, &slot->holder);
 		return JOB_REQUEST_COMMAND;
 	case JOB_RETURNING:
-		put_return(pool, slot, out);
+		put_return(slot, out);
 		return JOB_REQUEST_COMMAND;
 	case JOB_CLAIMING:
 	case JOB_SWEEPING:
@@ -186,13 +182,12 @@ static void on_no_effect(struct job_pool *pool, msec now, struct job_slot *slot)
 	}
 }
 
-/* An unanswered lease_take cannot be looked up. If it was applied, its lease expires. */
 static void on_unknown(struct job_pool *pool, msec now, struct job_slot *slot)
 {
 	slot->ticket = 0;
 	slot->was_repeated = true;
 	if (slot->state == JOB_CLAIMING) {
-		enter(slot, slot->is_claim ? JOB_FETCHING : JOB_FREE);
+		enter(slot, JOB_FETCHING);
 		pool->may_have_jobs = true;
 	} else if (slot->state == JOB_WAITING || slot->state == JOB_RUNNING) {
 		lease_client_unanswered(&slot->timing, now);
@@ -244,7 +239,7 @@ static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const
 		enter(slot, JOB_FETCHING);
 	} else if (!store_job(pool, slot, result)) {
 		enter(slot, JOB_FREE);
-		fail(pool, result->outcome == OUTCOME_LARGE ? ERROR_OLDER_MEMBER : ERROR_MALFORMED);
+		fail(pool, ERROR_MALFORMED);
 	} else if (slot->version == 0) {
 		conclude(slot, JOB_UNDONE, JOB_RETURNING);   /* it has no fencing token, so it must be claimed again */
 	} else {
@@ -284,21 +279,12 @@ void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer
 		return;
 	slot->was_repeated |= answer->was_repeated;
 	slot->answer_version = answer->version;
-	if (slot->state == JOB_CLAIMING) {
-		pool->was_refused = answer->reason == ERROR_OLDER_MEMBER;
+	if (slot->state == JOB_CLAIMING)
 		slot->version = answer->reason == OK ? answer->version : 0;
-	}
 	if (answer->reason == ERROR_TIMEOUT || answer->reason == ERROR_INDETERMINATE) {
 		on_unknown(pool, now, slot);
-	} else if (answer->reason == ERROR_MALFORMED && slot->state == JOB_FETCHING) {
-		enter(slot, JOB_FREE);   /* the failover was to an older member; the claim expires */
-	} else if (answer->reason == ERROR_OLDER_MEMBER && slot->state == JOB_RETURNING && slot->status != LEASE_NO_STATUS) {
-		slot->status = LEASE_NO_STATUS;
-		slot->ticket = 0;
 	} else if (answer->reason != OK) {
 		on_no_effect(pool, now, slot);
-		if (answer->reason == ERROR_OLDER_MEMBER && slot->is_claim)
-			pool->claim_at = now;
 	} else if (result_decode(answer->result, &result) == OK) {
 		on_result(pool, now, slot, &result);
 	} else {
@@ -324,7 +310,7 @@ void job_pool_on_change(struct job_pool *pool, struct bytes change)
 
 /* ---- commands ---- */
 
-/* Older replicas queue a changed job at once, while its previous attempt may still run here. */
+/* Processes of an attempt whose lease has ended may still run here. */
 static bool has_running_twin(const struct job_pool *pool, const struct job_slot *slot)
 {
 	for (size_t i = 0; i < pool->options.slots; i++) {

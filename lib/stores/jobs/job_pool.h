@@ -59,7 +59,6 @@ struct job_slot {      /* the driver may read every field */
 	uint64_t ticket;             /* of the request in flight; 0: none */
 	msec send_at;                /* when the request of this state is due */
 	bool is_suspect;             /* from WAITING on: it was running beside other jobs when a worker died */
-	bool is_claim;               /* the lease is from lease_claim, not from lease_take */
 	bool was_repeated;           /* an earlier copy of the request may have been applied */
 };
 
@@ -76,9 +75,6 @@ struct job_pool_options {
 struct job_pool {      /* the driver may read every field */
 	struct job_pool_options options;
 	struct job_slot *slot;
-	bool can_claim;              /* every member has SKILL_JOBS; the driver may set it at any time */
-	bool can_report_status;      /* the same for SKILL_JOB_STAMPS */
-	bool was_refused;            /* the last claim was refused because of an older member */
 	bool may_have_jobs;
 	bool was_empty;              /* the last claim found no job, and the pause after the next change has not begun */
 	msec claim_at;
@@ -88,7 +84,7 @@ struct job_pool {      /* the driver may read every field */
 	uint64_t claims, started;
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
 	msec aborted_at, give_up_at;
-	enum error fault; /* why it drains by itself. ERROR_MALFORMED; ERROR_OLDER_MEMBER: the next job is too large */
+	enum error fault; /* OK, or ERROR_MALFORMED: it drains because of an invalid answer */
 };
 
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options);

@@ -160,11 +160,6 @@ void lock_client_on_status(struct lock_client *lock_client, bool is_trusted)
 	lock_client->is_ours = lock_client->is_ours && lock_client->phase == LOCK_PHASE_RUNNING;
 }
 
-void lock_client_on_version(struct lock_client *lock_client, bool has_old_server)
-{
-	lock_client->has_old_server = has_old_server;
-}
-
 bool lock_client_on_history(struct lock_client *lock_client, const struct id *history)
 {
 	lock_client->offered = *history;
@@ -175,10 +170,8 @@ bool lock_client_on_history(struct lock_client *lock_client, const struct id *hi
 
 static bool is_too_early(const struct lock_client *lock_client, const struct lock_standing *standing)
 {
-	if (!lock_client->options.is_try || lock_client->phase == LOCK_PHASE_RUNNING ||
-		standing->wait <= LOCK_CLIENT_TRY_WAIT_MAX)
-		return false;
-	return !lock_client->has_old_server || standing->wait >= LOCK_ENDLESS;
+	return lock_client->options.is_try && lock_client->phase != LOCK_PHASE_RUNNING &&
+		standing->wait > LOCK_CLIENT_TRY_WAIT_MAX;
 }
 
 /* wait: msec for which the command of an expired holder may still run. */

@@ -62,7 +62,6 @@ struct lock_client {            /* private, except for the fields marked "readab
 	msec send_at;           /* of the next request */
 	msec reply_timeout;     /* for a proposal; longer after a late reply */
 	bool may_be_queued;     /* the servers may list us as holder or waiter */
-	bool has_old_server;    /* a lock server has an older version, which never clears a wait */
 	bool woken;             /* a grant was announced since the last request */
 	bool is_ours;           /* readable: the servers list us as the holder */
 	bool has_run;           /* the command was started, so all earlier holders' commands have ended */
@@ -101,8 +100,6 @@ void lock_client_woken(struct lock_client *lock_client); /* the lock was granted
 bool lock_client_on_history(struct lock_client *lock_client, const struct id *history);
 /* is_trusted: see lock_trust_accepts. */
 void lock_client_on_status(struct lock_client *lock_client, bool is_trusted);
-/* Older lock servers clear a wait only after a client has sat it out. With them, a client with `is_try` must wait too. */
-void lock_client_on_version(struct lock_client *lock_client, bool has_old_server);
 
 enum lock_client_event {
 	LOCK_CLIENT_NO_EVENT,

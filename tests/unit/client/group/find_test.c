@@ -117,21 +117,6 @@ static void kind_and_name_select_the_group(void **unused)
 	fixture_fini(&fixture);
 }
 
-static void an_older_member_is_preferred_only_if_the_user_chose_it(void **unused)
-{
-	struct fixture fixture = fixture_new();
-
-	(void)unused;
-	list(&fixture, 1, "jobs", "");
-	fixture.skills = SKILL_HISTORIES;
-	list(&fixture, 2, "jobs", "");
-	fixture.nearest = peer(1);
-	assert_int_equal(pick(&fixture, "group", "jobs", NULL), 2);
-	fixture.query.is_nearest_chosen = true;
-	assert_int_equal(pick(&fixture, "group", "jobs", NULL), 1);
-	fixture_fini(&fixture);
-}
-
 static void the_nearest_untried_member_is_picked(void **unused)
 {
 	struct fixture fixture = fixture_new();
@@ -285,12 +270,11 @@ static void only_the_older_members_of_the_group_are_named(void **state)
 
 	(void)state;
 	list(&fixture, 1, "map other str:str", "");
-	fixture.skills = SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS;
-	fixture.skills |= level_markers(level_latest());
+	fixture.skills = SKILLS_OF_0_7 | SKILL_V0_8;
 	list(&fixture, 2, "map m str:str", "");
 	assert_int_equal(find_older_members(&fixture.catalog, &group, older), 0);
 	assert_string_equal(older, "");
-	fixture.skills = SKILL_TRANSACTIONS | SKILL_HOLDING;
+	fixture.skills = SKILLS_OF_0_7;
 	fixture.host = "web3";
 	list(&fixture, 3, "map m str:str", "");
 	assert_int_equal(find_older_members(&fixture.catalog, &group, older), 1);
@@ -335,25 +319,10 @@ static void many_false_listings_hide_no_group(void **unused)
 	}
 }
 
-static void a_queue_replica_with_stamps_is_preferred_to_a_nearer_one(void **state)
-{
-	struct fixture fixture = fixture_new();
-
-	(void)state;
-	fixture.skills = SKILL_HISTORIES;
-	list(&fixture, 1, "pqueue q i64:str:str", "");
-	fixture.skills |= SKILL_JOB_STAMPS;
-	list(&fixture, 2, "pqueue q i64:str:str", "");
-	fixture.nearest = peer(1);
-	assert_int_equal(pick(&fixture, "pqueue", "q", NULL), 2);
-	fixture_fini(&fixture);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(kind_and_name_select_the_group),
-		cmocka_unit_test(an_older_member_is_preferred_only_if_the_user_chose_it),
 		cmocka_unit_test(the_nearest_untried_member_is_picked),
 		cmocka_unit_test(types_distinguish_stores_of_the_same_name),
 		cmocka_unit_test(the_id_distinguishes_groups_of_the_same_name),
@@ -364,7 +333,6 @@ int main(void)
 		cmocka_unit_test(the_types_are_those_of_the_picked_member),
 		cmocka_unit_test(many_false_listings_hide_no_group),
 		cmocka_unit_test(only_the_older_members_of_the_group_are_named),
-		cmocka_unit_test(a_queue_replica_with_stamps_is_preferred_to_a_nearer_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

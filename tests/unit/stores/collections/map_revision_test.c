@@ -90,7 +90,7 @@ static void formats_are_stable(void **state)
 	put_if(&txn.steps, "a", BASE);
 	map_transaction(&r->command, buffer_bytes(&txn.steps));
 	assert_int_equal(propose(r, WALL), OUTCOME_MALFORMED); /* as in version 0.4 */
-	assert_int_equal(map_txn_encode(&txn, &r->command), SKILL_GATE);
+	map_txn_encode(&txn, &r->command);
 	stamp(r, WALL);
 	assert_hex(&r->command,
 		"8318401b000001a3185c500056"

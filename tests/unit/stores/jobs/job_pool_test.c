@@ -40,7 +40,7 @@ static void push(struct world *w, uint8_t job)
 	tell_changes(w);
 }
 
-static void world_open(struct world *w, uint64_t seed, size_t workers, bool can_claim)
+static void world_open(struct world *w, uint64_t seed, size_t workers)
 {
 	struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 
@@ -51,7 +51,6 @@ static void world_open(struct world *w, uint64_t seed, size_t workers, bool can_
 	for (size_t i = 0; i < workers; i++) {
 		job_pool_init(&w->pool[i],
 			&(struct job_pool_options){.shape = shape, .slots = SLOTS, .take = {.holder = {{(uint8_t)(i + 1)}}}});
-		w->pool[i].can_claim = can_claim;
 	}
 }
 
@@ -140,11 +139,11 @@ static void step(struct world *w)
 	}
 }
 
-static void run_with_faults(uint64_t seed, size_t workers, bool can_claim)
+static void run_with_faults(uint64_t seed, size_t workers)
 {
 	struct world w;
 
-	world_open(&w, seed, workers, can_claim);
+	world_open(&w, seed, workers);
 	for (uint8_t job = 0; job < JOBS; job++)
 		push(&w, job);
 	for (w.faults = 10; w.now < 120000; step(&w)) {
@@ -164,14 +163,7 @@ static void every_job_finishes_and_never_runs_twice_at_once(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 1; seed <= 40; seed++)
-		run_with_faults(seed, WORKERS, true);
-}
-
-static void one_worker_never_overlaps_attempts_even_with_older_replicas(void **state)
-{
-	(void)state;
-	for (uint64_t seed = 1; seed <= 40; seed++)
-		run_with_faults(seed, 1, false);
+		run_with_faults(seed, WORKERS);
 }
 
 static void an_idle_worker_writes_nothing(void **state)
@@ -179,7 +171,7 @@ static void an_idle_worker_writes_nothing(void **state)
 	struct world w;
 
 	(void)state;
-	world_open(&w, 1, 1, true);
+	world_open(&w, 1, 1);
 	while (w.now < 60000)
 		step(&w);
 	assert_int_equal(w.queue.position, 1);
@@ -192,7 +184,7 @@ static void an_unanswered_claim_costs_no_attempt(void **state)
 	struct world w;
 
 	(void)state;
-	world_open(&w, 1, 1, true);
+	world_open(&w, 1, 1);
 	push(&w, 0);
 	exchange(&w, &w.pool[0], &w.pool[0].slot[0], true);
 	while (!w.is_running[0] && w.now < 1000)
@@ -211,7 +203,7 @@ static void a_job_with_one_attempt_runs_after_an_outage_at_any_point_before_its_
 		struct world w;
 		struct job_pool *pool = &w.pool[0];
 
-		world_open(&w, 1, 1, true);
+		world_open(&w, 1, 1);
 		pool->options.take.tries_max = 1;
 		push(&w, 0);
 		exchange(&w, pool, &pool->slot[0], is_lost && !has_renewal);
@@ -236,7 +228,7 @@ static void a_crash_after_the_start_uses_up_the_attempt(void **state)
 	struct job_pool *pool = &w.pool[0];
 
 	(void)state;
-	world_open(&w, 1, 1, true);
+	world_open(&w, 1, 1);
 	pool->options.take.tries_max = 1;
 	push(&w, 0);
 	for (int request = 0; request < 2; request++)
@@ -257,7 +249,7 @@ static void a_draining_worker_gives_up_on_a_silent_queue(void **state)
 	struct job_pool *pool = &w.pool[0];
 
 	(void)state;
-	world_open(&w, 1, 1, true);
+	world_open(&w, 1, 1);
 	push(&w, 0);
 	exchange(&w, pool, &pool->slot[0], false);
 	assert_true(job_pool_start(pool, w.now, &pool->slot[0]));
@@ -276,7 +268,7 @@ static void an_abort_stops_the_command_and_its_failure_does_not_count(void **sta
 	struct job_pool *pool = &w.pool[0];
 
 	(void)state;
-	world_open(&w, 1, 1, true);
+	world_open(&w, 1, 1);
 	push(&w, 0);
 	exchange(&w, pool, pool->slot, false);
 	assert_true(job_pool_start(pool, w.now, pool->slot));
@@ -296,7 +288,7 @@ static void a_missing_lease_counts_as_ended_only_if_the_driver_repeated_the_requ
 		struct world w;
 		struct job_pool *pool = &w.pool[0];
 
-		world_open(&w, 1, 1, true);
+		world_open(&w, 1, 1);
 		push(&w, 0);
 		exchange(&w, pool, pool->slot, false);
 		assert_true(job_pool_start(pool, w.now, pool->slot));
@@ -321,7 +313,7 @@ static void an_acknowledgement_that_is_repeated_late_is_uncertain(void **state)
 	struct job_pool *pool = &w.pool[0];
 
 	(void)state;
-	world_open(&w, 1, 1, true);
+	world_open(&w, 1, 1);
 	push(&w, 0);
 	exchange(&w, pool, pool->slot, false);
 	assert_true(job_pool_start(pool, w.now, pool->slot));
@@ -338,7 +330,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_acknowledgement_that_is_repeated_late_is_uncertain),
 		cmocka_unit_test(every_job_finishes_and_never_runs_twice_at_once),
-		cmocka_unit_test(one_worker_never_overlaps_attempts_even_with_older_replicas),
 		cmocka_unit_test(an_idle_worker_writes_nothing),
 		cmocka_unit_test(an_unanswered_claim_costs_no_attempt),
 		cmocka_unit_test(a_job_with_one_attempt_runs_after_an_outage_at_any_point_before_its_start),

@@ -323,12 +323,11 @@ static void a_lost_lease_stops_the_command_and_sends_no_release(void **unused)
 	assert_int_equal(lock_client.phase, LOCK_PHASE_OVER);
 }
 
-static enum lock_client_event try_with(const struct lock_standing *standing, bool has_old_server)
+static enum lock_client_event try_with(const struct lock_standing *standing)
 {
 	struct lock_client lock_client = begin(0);
 
 	lock_client.options.is_try = true;
-	lock_client_on_version(&lock_client, has_old_server);
 	return lock_client_on_reply(&lock_client, 0, standing);
 }
 
@@ -337,12 +336,11 @@ static void a_try_does_not_wait_for_a_long_grace_or_a_pause(void **unused)
 	const struct lock_standing brief = ours(LOCK_CLIENT_TRY_WAIT_MAX), hour = ours(3600000), endless = ours(LOCK_ENDLESS);
 
 	(void)unused;
-	assert_int_equal(try_with(&brief, false), LOCK_CLIENT_NO_EVENT);
-	assert_int_equal(try_with(&hour, false), LOCK_CLIENT_TOO_EARLY);
-	assert_int_equal(try_with(&hour, true), LOCK_CLIENT_NO_EVENT);
-	assert_int_equal(try_with(&endless, true), LOCK_CLIENT_TOO_EARLY);
-	assert_int_equal(try_with(&(struct lock_standing){.wait = 15500}, false), LOCK_CLIENT_TOO_EARLY);
-	assert_int_equal(try_with(&(struct lock_standing){.wait = 0}, false), LOCK_CLIENT_NO_EVENT);
+	assert_int_equal(try_with(&brief), LOCK_CLIENT_NO_EVENT);
+	assert_int_equal(try_with(&hour), LOCK_CLIENT_TOO_EARLY);
+	assert_int_equal(try_with(&endless), LOCK_CLIENT_TOO_EARLY);
+	assert_int_equal(try_with(&(struct lock_standing){.wait = 15500}), LOCK_CLIENT_TOO_EARLY);
+	assert_int_equal(try_with(&(struct lock_standing){.wait = 0}), LOCK_CLIENT_NO_EVENT);
 }
 
 static void no_command_starts_while_the_history_is_closed(void **unused)

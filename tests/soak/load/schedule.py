@@ -45,6 +45,8 @@ class Schedule:
                 due = [name for name in free if not self.started[name]]
                 if due or (names is EXCLUSIVE and self.session.elapsed() > self.end):
                     free = due
+                elif self.session.elapsed() > self.end and "fill" in free:
+                    free.remove("fill")     # a backup that has yet to finish needs room for its restore
                 name = draw.choice(free) if free else None
                 if name:
                     self.begin(name)

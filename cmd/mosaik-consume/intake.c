@@ -355,15 +355,6 @@ static void on_lost(struct consume *consume, const struct streams_fact *fact, co
 {
 	bool was_active = readings_lose(&consume->readings, fact->link);
 
-	if (fact->reason == ERROR_OLDER_RELEASE && (consume->settings.peek || consume->settings.to.kind != LIMIT_NONE)) {
-		/* The capabilities of a producer that has left the catalog are unknown. */
-		if (catalog_find(node_catalog(consume_node(consume)), &fact->peer) == NULL)
-			return;
-		report("older-release", NULL, "producer %s runs an older version, which does not support %s: upgrade it", peer,
-			consume->settings.peek ? "--peek" : "--to");
-		consume_finish(consume, EXIT_PROTOCOL);
-		return;
-	}
 	if (is_denied(consume, fact)) {
 		consume_finish(consume, EXIT_REFUSED);
 		return;
@@ -382,15 +373,7 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 {
 	char peer[ID_SHORT_SIZE];
 
-	if (fact->kind == CONSUMER_LOST && fact->reason == ERROR_OLDER_RELEASE && consume->settings.from.kind == ORIGIN_LAST &&
-		catalog_find(node_catalog(consume_node(consume)), id_is_zero(&fact->replica) ? &fact->peer : &fact->replica)) {
-		report("older-release", NULL,
-			"--last and end-N need a newer producer or leader: upgrade it, or give an offset");
-		consume_finish(consume, EXIT_PROTOCOL);
-		return;
-	}
-	if (filter_on_fact(consume, source_of(consume, fact->consumer), fact) ||
-		ordered_on_fact(consume, source_of(consume, fact->consumer), fact) ||
+	if (ordered_on_fact(consume, source_of(consume, fact->consumer), fact) ||
 		replicated_on_fact(consume, source_of(consume, fact->consumer), fact))
 		return;
 	id_format_short(&fact->peer, peer);

@@ -27,26 +27,15 @@ bool ordered_on_fact(struct consume *consume, struct consume_source *source, con
 
 	if (fact->kind == CONSUMER_SUBSCRIBED)
 		warn_second_producer(consume, source);
-	if (fact->kind != CONSUMER_LOST)
+	if (fact->kind != CONSUMER_LOST || fact->reason != ERROR_CONFLICT)
 		return false;
-	if (fact->reason == ERROR_CONFLICT) {
-		report("usage", NULL,
-			"stream '%s' has this consumer group with another filter or order: give the same --prefix, --where, "
-			"--ordered and --order-by, use another group, or run '%s'",
-			source->name,
-			is_replicated ? "mosaik stream delete-group STREAM GROUP"
-				      : "mosaik produce --data DIR --delete-group GROUP STREAM");
-		consume_finish(consume, EXIT_USAGE);
-		return true;
-	}
-	/* The capabilities of a node that has left the catalog are unknown. */
-	if (fact->reason != ERROR_OLDER_RELEASE || group_mode_is_default(&consume->settings.mode) ||
-		catalog_find(node_catalog(consume_node(consume)), is_replicated ? &fact->replica : &fact->peer) == NULL)
-		return false;
-	report("older-release", NULL, "stream '%s' does not support --ordered, --order-by and --attempts yet: %s", source->name,
-		is_replicated ? "start and upgrade all its replicas, and run 'mosaik node end-upgrade'"
-			      : "upgrade its producer");
-	consume_finish(consume, EXIT_PROTOCOL);
+	report("usage", NULL,
+		"stream '%s' has this consumer group with another filter or order: give the same --prefix, --where, "
+		"--ordered and --order-by, use another group, or run '%s'",
+		source->name,
+		is_replicated ? "mosaik stream delete-group STREAM GROUP"
+			      : "mosaik produce --data DIR --delete-group GROUP STREAM");
+	consume_finish(consume, EXIT_USAGE);
 	return true;
 }
 

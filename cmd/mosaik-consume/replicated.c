@@ -103,6 +103,16 @@ static void on_ignored(struct consume *consume, struct consume_source *source, c
 	source->has_ignored = true;
 }
 
+/* The stream's feature level is too low to store the filter or the mode of the consumer group. */
+static void on_gated(struct consume *consume, const struct consume_source *source)
+{
+	report("older-release", NULL,
+		"stream '%s' does not support these options of a consumer group yet: start and upgrade all its replicas, "
+		"and run 'mosaik node end-upgrade'",
+		source->name);
+	consume_finish(consume, EXIT_PROTOCOL);
+}
+
 bool replicated_on_fact(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
 	bool is_replicated = !id_is_zero(&fact->replica);
@@ -119,7 +129,10 @@ bool replicated_on_fact(struct consume *consume, struct consume_source *source, 
 		source->leader = LEADER_UNKNOWN; /* a listed replica has not shown its permission */
 	if (fact->kind != CONSUMER_LOST || !is_replicated)
 		return false;
-	on_lost(consume, source, fact);
+	if (fact->reason == ERROR_OLDER_RELEASE && consume->settings.as != NULL)
+		on_gated(consume, source);
+	else
+		on_lost(consume, source, fact);
 	return true;
 }
 

@@ -32,8 +32,7 @@ static void report_rollback(struct consume *consume, const struct streams_fact *
 static void report_unchecked(struct consume *consume, enum cursor_verdict verdict)
 {
 	static const char *const why[] = {[CURSOR_NOT_RETAINED] = "the record before it is no longer retained",
-		[CURSOR_OVERSIZED] = "the record before it exceeds --max-record",
-		[CURSOR_UNSUPPORTED] = "the producer runs an older version"};
+		[CURSOR_OVERSIZED] = "the record before it exceeds --max-record"};
 
 	if (consume->settings.strict) {
 		report("unchecked", NULL, "the cursor cannot be checked for a rollback (--strict): %s", why[verdict]);

@@ -38,8 +38,6 @@ enum cursor_verdict cursor_check_judge(struct resume_cursor cursor, const struct
 		return CURSOR_OVERSIZED;
 	case CONSUMER_ENDED:
 		return CURSOR_REMOVED;
-	case CONSUMER_LOST:
-		return fact->reason == ERROR_OLDER_RELEASE ? CURSOR_UNSUPPORTED : CURSOR_UNDECIDED;
 	default:
 		return CURSOR_UNDECIDED;
 	}

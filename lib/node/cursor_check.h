@@ -17,8 +17,7 @@ enum cursor_verdict {
 	CURSOR_CHANGED,
 	/* With the rest, no check was made. */
 	CURSOR_NOT_RETAINED,
-	CURSOR_OVERSIZED, /* the record exceeds record_max */
-	CURSOR_UNSUPPORTED /* the producer is too old for a peeking consumer */
+	CURSOR_OVERSIZED /* the record exceeds record_max */
 };
 
 /* Returns the options of the checking consumer, which borrow from those of the reader. */

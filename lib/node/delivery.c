@@ -27,7 +27,7 @@ struct stream_delivery {
 	struct producer *producer; /* NULL: this replica does not lead */
 	struct number_table reads; /* by offset: the time to repeat the read, as msec */
 	bool has_paused_group; /* as last reported */
-	msec measure_at, warn_at, warn_room_at, due;
+	msec measure_at, warn_room_at, due;
 };
 
 static struct outbox *outbox_of(const struct stream_delivery *delivery)
@@ -203,19 +203,6 @@ void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t to
 		node_sought(delivery->options.node, now, token, producer_written(delivery->producer));
 }
 
-static void warn_older(struct stream_delivery *delivery, msec now, const struct id *peer)
-{
-	char name[ID_SHORT_SIZE];
-
-	if (now < delivery->warn_at)
-		return;
-	delivery->warn_at = now + WARN_EVERY;
-	id_format_short(peer, name);
-	log_event(delivery->options.node->options.log, LOG_WARN, now, "streams",
-		"consumer %s is refused: its version cannot read the replicated stream '%s', so upgrade it", name,
-		delivery->options.name);
-}
-
 static void warn_no_room(struct stream_delivery *delivery, msec now)
 {
 	if (now < delivery->warn_room_at)
@@ -247,8 +234,6 @@ bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct s
 		answer_search(options, now, fact);
 	else if (fact->kind == PRODUCER_END_SOUGHT)
 		options->ops->barrier(options->self, fact->link);
-	else if (fact->kind == PRODUCER_REFUSED && fact->reason == ERROR_OLDER_RELEASE)
-		warn_older(delivery, now, &fact->peer);
 	else if (fact->kind == PRODUCER_REFUSED && fact->lacks_space)
 		warn_no_room(delivery, now);
 	blob_drop(fact->message);

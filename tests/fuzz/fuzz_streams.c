@@ -35,7 +35,7 @@ enum step_kind {
 	STEP_NEW_CONSUMER,
 	STEP_SUBSCRIBE,    /* a peer says a good SUBSCRIBE, ATTACH or JOIN: no input would guess the id of the stream */
 	STEP_TAKEN,        /* 1 byte of link: the owner took what it read there */
-	STEP_ACCOUNTING    /* answers a connect with SKILL_ACCOUNTING; on an open link, the peer sends a valid INTRO (7 bytes) */
+	STEP_ACCOUNTING    /* answers a connect; on an open link, the peer sends a valid INTRO (7 bytes) */
 };
 
 struct slot {
@@ -262,13 +262,12 @@ static void open_guest(struct world *world, struct slot *slot)
 	streams_ops.linked(world->streams, world->now, &(struct link){.id = slot->id, .peer = slot->peer}, &world->out);
 }
 
-static void answer_connect(struct world *world, struct slot *slot, uint64_t skills)
+static void answer_connect(struct world *world, struct slot *slot)
 {
 	if (slot->id == 0 || slot->open)
 		return;
 	slot->open = true;
-	streams_ops.linked(world->streams, world->now, &(struct link){.id = slot->id, .peer = slot->peer, .skills = skills},
-		&world->out);
+	streams_ops.linked(world->streams, world->now, &(struct link){.id = slot->id, .peer = slot->peer}, &world->out);
 }
 
 static void acknowledge(struct world *world, struct slot *slot)
@@ -339,12 +338,10 @@ static void step_on_link(struct world *world, enum step_kind kind, struct slot *
 			unlink_slot(world, slot, reason);
 	} else if (kind == STEP_SENT) {
 		acknowledge(world, slot);
-	} else if (kind == STEP_LINKED) {
-		answer_connect(world, slot, (uint64_t)world->now / 100 % 3);
 	} else if (kind == STEP_ACCOUNTING && slot->open) {
 		introduce(world, slot);
-	} else if (kind == STEP_ACCOUNTING) {
-		answer_connect(world, slot, SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING | SKILL_ORDER);
+	} else if (kind == STEP_LINKED || kind == STEP_ACCOUNTING) {
+		answer_connect(world, slot);
 	} else if (kind == STEP_OPEN) {
 		open_guest(world, slot);
 	} else {

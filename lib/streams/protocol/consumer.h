@@ -10,7 +10,7 @@
  *
  * The owner reports about a record with the link that delivered it, also after that link is lost. The report is stored, and is
  * sent when there is a link again. A group member gets no fact for the redelivery of a record that it is processing or has
- * recently finished (dedup_log.h); this needs SKILL_ACCOUNTING, and does not apply with `answers`.
+ * recently finished (dedup_log.h); this does not apply with `answers`.
  *
  * Flow control is the owner's: a batch is credited to the producer when the owner says that it is done with it. So what a
  * consumer holds is bounded by the link's window, whatever stalls.
@@ -40,7 +40,7 @@ enum origin_kind {
 	ORIGIN_NEW,
 	ORIGIN_RECORD,             /* with this number */
 	ORIGIN_AGE,                /* with the first that was written this many msec ago, or later */
-	ORIGIN_LAST                /* this many records before the end. A producer without SKILL_ABOUT is left with ERROR_OLDER_RELEASE */
+	ORIGIN_LAST                /* this many records before the end */
 };
 
 struct origin {
@@ -53,7 +53,7 @@ enum stream_limit_kind {
 	LIMIT_NONE,
 	LIMIT_END,                 /* after the records that the producer has when the consumer first connects */
 	LIMIT_OFFSET,              /* before this offset */
-	LIMIT_AGE                  /* where ORIGIN_AGE starts. It is never sent, and needs SKILL_PEEKING; see source_request.c */
+	LIMIT_AGE                  /* where ORIGIN_AGE starts. It is never sent; see source_request.c */
 };
 
 struct stream_limit {
@@ -81,26 +81,25 @@ struct consumer_options {
 	size_t record_max;                 /* bytes; a larger record is skipped and reported as CONSUMER_OVERSIZED */
 	/*
 	 * Consumers that name the same crew share the records: each gets some, at most `room` at a time, and says what became of
-	 * them. room 0: no crew. Producers of an older release do not know crews; they are left with ERROR_OLDER_RELEASE.
+	 * them. room 0: no crew.
 	 */
 	struct id crew;
 	uint64_t room;
-	uint64_t room_max;                 /* with consumer_taken: a producer of 0.6 may raise `room` up to this on a long link */
+	uint64_t room_max;                 /* with consumer_taken: the producer may raise `room` up to this on a long link */
 	uint64_t key;                      /* a later process with this key and peer id replaces us at once; 0: random */
 	bool answers;                      /* each record gets an answer */
-	struct origin from;                /* an age counts from consumer_new on. Older releases keep nothing, and do not know it */
+	struct origin from;                /* an age counts from consumer_new on */
 	uint64_t from_run;                 /* of a replicated stream: the run in which `from` was read; 0: not checked */
-	/* The following need SKILL_ACCOUNTING at the producer. */
 	msec from_date, to_date;           /* since 1970, if the start or the limit was given as a date; otherwise 0 */
-	struct stream_limit to;            /* not with a group. An older producer is left with ERROR_OLDER_RELEASE */
+	struct stream_limit to;            /* not with a group */
 	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
-	bool peeks;                        /* acknowledgements have no effect. As `to`, but it needs SKILL_PEEKING */
+	bool peeks;                        /* acknowledgements have no effect. Not with a group */
 	bool spares_spool;                 /* as `peeks`, but only at a producer whose `about` has is_spool */
 	bool wants_about;                  /* CONSUMER_SUBSCRIBED and CONSUMER_BATCH carry `about` */
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */
-	struct group_mode mode;            /* of the group; needs SKILL_ORDER. With an order, see member_lease.h */
+	struct group_mode mode;            /* of the group. With an order, see member_lease.h */
 };
 
 /* What became of a record that a crew was given. */
@@ -160,7 +159,7 @@ void consumer_report_ignored(struct consumer *consumer, const struct id *peer); 
 enum replication { REPLICATION_NONE, REPLICATION_LISTED, REPLICATION_PERMITTED };
 enum replication consumer_replication(const struct consumer *consumer);
 
-/* As field_survey_missing, for the records of all producers. Needs wants_about, and SKILL_V0_7 at the producers. */
+/* As field_survey_missing, for the records of all producers. Needs wants_about. */
 const struct criterion *consumer_missing_field(const struct consumer *consumer, bool is_final);
 
 enum channel_state {
@@ -203,7 +202,7 @@ void consumer_taken(struct streams *streams, link_id link, uint64_t next, struct
 void consumer_done(struct streams *streams, link_id link, uint64_t sequence, enum task_outcome outcome, struct outbox *out);
 /* Whether the record has no result yet, and the producer has sent it on the link that is open now. */
 bool consumer_is_assigned(const struct streams *streams, link_id link, uint64_t sequence);
-/* Before consumer_done(TASK_FAILED): the exit status of the command, up to 255. Older releases are not told. */
+/* Before consumer_done(TASK_FAILED): the exit status of the command, up to 255. */
 void consumer_status(struct streams *streams, link_id link, uint64_t sequence, unsigned status, struct outbox *out);
 /* Before consumer_done(TASK_DONE): the answer to a record. */
 void consumer_answer(struct streams *streams, link_id link, uint64_t sequence, struct bytes answer, struct outbox *out);

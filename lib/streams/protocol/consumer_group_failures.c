@@ -110,7 +110,7 @@ static bool awaits_predecessor(struct subscription *worker, msec now, struct out
 
 static void report_progress(struct subscription *worker, msec now, enum group_progress progress, struct outbox *out)
 {
-	if (worker->progress != progress && !worker->ended && (worker->link->skills & SKILL_ORDER))
+	if (worker->progress != progress && !worker->ended && stream_link_has_extensions(worker->link))
 		subscription_send(worker, now, stream_wire_lease(&(struct lease_grant){.standing.progress = progress}), out);
 	worker->progress = progress;
 }

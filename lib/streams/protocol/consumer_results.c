@@ -61,7 +61,7 @@ static void send_acknowledged(const struct target *target, uint64_t next, struct
 		dedup_log_report(&target->read->dedup, out);
 	else if (source != NULL && source_end_takes_progress(source))
 		outbox_send(out, source->link->id, stream_wire_taken(next));
-	else if (target->source != NULL && target->source->remembers)
+	else if (target->source != NULL)
 		outbox_send(out, target->source->link->id, stream_wire_taken(next));
 }
 
@@ -70,16 +70,9 @@ static void send_parted(struct source *source, const struct parting *parting, st
 {
 	link_id link = source->link->id;
 
-	if (source->has_accounting && parting->exposed > parting->next)
+	if (parting->exposed > parting->next)
 		outbox_send(out, link, stream_wire_exposed(parting->exposed));
-	/* An older producer with a data directory moves its stored offset only on TAKEN. */
-	if (source->remembers && !source->has_accounting && source->consumer->options.room == 0 &&
-		parting->next > source->read->first)
-		outbox_send(out, link, stream_wire_taken(parting->next));
-	if (source->remembers)
-		outbox_send(out, link, stream_wire_parted(parting->next, parting->content, parting->stopped));
-	else
-		outbox_send(out, link, stream_wire_left(parting->next, parting->content));
+	outbox_send(out, link, stream_wire_parted(parting->next, parting->content, parting->stopped));
 	source->end.step = END_CONFIRMED;
 	source_finish(source);
 }
@@ -112,8 +105,6 @@ void consumer_done(struct streams *streams, link_id id, uint64_t sequence, enum 
 	source_lease_finish(streams, id, sequence, outcome, out);
 	if (target.link == NULL)
 		return;
-	if (outcome == TASK_INTERRUPTED && target.source != NULL && !target.source->has_accounting)
-		outcome = TASK_NOT_STARTED;
 	dedup_log_finish(&target.read->dedup, &target.link->dedup, sequence, outcome, out);
 }
 
@@ -128,7 +119,7 @@ void consumer_status(struct streams *streams, link_id id, uint64_t sequence, uns
 {
 	struct target target = target_of(streams, id);
 
-	if (target.source != NULL && target.source->remembers && dedup_link_is_bound(&target.link->dedup, sequence))
+	if (target.source != NULL && dedup_link_is_bound(&target.link->dedup, sequence))
 		outbox_send(out, target.source->link->id, stream_wire_status(sequence, status));
 }
 
@@ -198,7 +189,7 @@ void consumer_leave(struct streams *streams, struct consumer *consumer, const st
 		struct parting parting = parting_of(source, *why);
 
 		/* The producer may have sent records already, and would count a lost link as an attempt at them. */
-		if (source->state == SOURCE_SUBSCRIBING && source->has_accounting && consumer->options.room > 0)
+		if (source->state == SOURCE_SUBSCRIBING && consumer->options.room > 0)
 			parting.next = parting.exposed = 0;
 		else if (!is_open(source))
 			continue;

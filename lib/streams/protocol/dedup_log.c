@@ -199,12 +199,6 @@ void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct range
 	bind_range(log, range);
 }
 
-void dedup_log_reject(struct dedup_log *log, uint64_t offset, struct outbox *out)
-{
-	log->sent++;
-	send_done(log, (struct range){offset, offset + 1}, TASK_FAILED, out);
-}
-
 void dedup_log_succeed(struct dedup_log *log, struct dedup_link *link, uint64_t count, struct outbox *out)
 {
 	struct list *node = link->open.next;

@@ -55,7 +55,6 @@ void dedup_link_fini(struct dedup_link *link); /* forgets its open records */
  */
 uint64_t dedup_log_receive(struct dedup_log *log, struct range records, bool is_marked, bool *is_new, struct outbox *out);
 void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct range records);
-void dedup_log_reject(struct dedup_log *log, uint64_t offset, struct outbox *out); /* reports a failed attempt */
 
 /* The first `count` records of the link succeeded. Call dedup_log_report next, or send `acknowledged` in PARTED. */
 void dedup_log_succeed(struct dedup_log *log, struct dedup_link *link, uint64_t count, struct outbox *out);

@@ -111,10 +111,10 @@ enum error leader_refusal(const struct producer *producer, const struct stream_l
 	uint64_t stored = (group_mode_is_default(&wish->mode) ? 0 : SKILL_GATE) |
 		(wish->room > 0 ? criteria_needs(criteria) : 0);
 
-	if (link->skills == 0 && wish->has_intro)
+	if (!wish->has_intro)
+		return ERROR_NOT_ALLOWED;
+	if (link->skills == 0)
 		return ERROR_UNKNOWN_PEER; /* its catalog entry has not arrived */
-	if (!wish->has_intro || !(link->skills & SKILL_REPLICATED))
-		return ERROR_OLDER_RELEASE;
 	if ((stored & ~producer->storable) != 0)
 		return ERROR_NEWER_RELEASE;
 	/* A former host that has just returned must not draw consumers away from the restored stream. */

@@ -164,7 +164,7 @@ struct group_standing member_lease_standing(const struct consumer *consumer)
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
 {
 	TABLE_EACH (struct source, source, &consumer->sources)
-		if (source->state == SOURCE_RUNNING && (source->skills & SKILL_ORDER))
+		if (source->state == SOURCE_RUNNING)
 			source_lease_renew(source, now, out);
 }
 
@@ -190,7 +190,7 @@ bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
 {
 	TABLE_EACH (const struct source, source, &consumer->sources) {
 		if (source->state == SOURCE_RUNNING) {
-			if ((source->skills & SKILL_ORDER) && source->lease.answered_at < probed_at)
+			if (source->lease.answered_at < probed_at)
 				return false;
 		} else if (source->state != SOURCE_ENDING && source->state != SOURCE_ENDED && source->state != SOURCE_ABSENT &&
 			!source_was_refused(source)) {

@@ -12,7 +12,6 @@
 #include "core/base/check.h"
 #include "core/base/checksum.h"
 #include "core/base/minmax.h"
-#include "core/wire/skill.h"
 
 /* Returns how many of the next `max` records fit one message, and deducts them from *allowed, the rate limit's budget. */
 static uint64_t piece_length(const struct subscription *subscription, uint64_t max, uint64_t *allowed)
@@ -34,7 +33,7 @@ static uint64_t piece_length(const struct subscription *subscription, uint64_t m
 
 static bool next_compressed(struct subscription *subscription, struct compressed_batch *out)
 {
-	return subscription->criteria == NULL && (subscription->link->skills & SKILL_V0_6) &&
+	return subscription->criteria == NULL && stream_link_has_extensions(subscription->link) &&
 		record_cursor_next_compressed(&subscription->excerpt, out);
 }
 

@@ -108,7 +108,6 @@ struct read_link *read_state_start(struct read_states *states, struct read_state
 	if (start->succession != READ_CONTINUED) {
 		state->first = state->acknowledged = state->next = start->first;
 		state->exposed = 0;
-		state->has_skipped = false;
 	}
 	if (state->limit == UINT64_MAX)
 		state->limit = start->limit;

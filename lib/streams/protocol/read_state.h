@@ -29,7 +29,6 @@ struct read_state {
 	uint64_t first;          /* offset at which reading began */
 	uint64_t acknowledged;   /* first offset that the owner has not acknowledged */
 	uint64_t exposed;        /* as in struct parting */
-	bool has_skipped;        /* an oversized record was dropped here, although the producer counts it as delivered */
 	/* Group members: */
 	uint64_t epoch;          /* of the last SESSION */
 	struct dedup_log dedup;

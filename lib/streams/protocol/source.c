@@ -1,21 +1,21 @@
 /*
  * source.c - one producer peer of one consumer.
  *
- *                       linked                STARTED              END                acknowledged
+ *                       linked                PLACED               END                acknowledged
  *      CONNECTING --------------> SUBSCRIBING -------> RUNNING ----------> ENDING ------------------> ENDED
  *          ^  \                        |                  |    204 Graceful   \                         ^
  *          |   \___ unlinked __________|__________________|____________________\_ unlinked _____________|
  *          |              v
  *          +--- due --- WAITING                  any of them but ENDING and ENDED, not listed: ABSENT or forgotten
  *
- * A producer without a place answers SUBSCRIBE with QUEUED: the source waits in line, without a limit of its own, until
- * STARTED comes or the link goes.
+ * A producer without a place answers the request with QUEUED: the source waits in line, without a limit of its own, until
+ * PLACED comes or the link goes.
  *
  * Sequence. `next` is the sequence number of the record that we expect. Records that our criteria exclude count as received. A
  * larger number is a gap and is reported. `next` is remembered over a lost link and over an absence from the catalog, because
  * records that were written meanwhile are missed, whoever's fault it is. Within a link, a smaller number would be a duplicate,
- * which no honest producer sends. In STARTED, a smaller number means that the producer was restarted and counts from zero. A
- * producer that remembers says which run of it counts, and goes on from `next`: nothing is missed unless we were away too long.
+ * which no honest producer sends. PLACED names the run of the producer. Within a run it continues at `next`, so nothing is
+ * missed unless we were away too long.
  *
  * Back-off. The wait grows with every attempt, and is reset only when a subscription outlived it: a producer that
  * accepts and drops at once is tried as rarely as one that refuses.
@@ -68,14 +68,6 @@ void source_put_gap(struct source *source, msec now, struct range missed)
 	fact = source_put_fact(source, CONSUMER_GAP);
 	fact->sequence = missed.first;
 	fact->count = missed.end - missed.first;
-}
-
-void source_put_oversized(struct source *source, uint64_t offset, uint64_t size)
-{
-	struct streams_fact *fact = source_put_fact(source, CONSUMER_OVERSIZED);
-
-	fact->sequence = offset;
-	fact->size = size;
 }
 
 /* From now on, the owner's results are only stored. */
@@ -161,7 +153,7 @@ static void recover(struct source *source, msec now, bool was_running, enum erro
 		/* The producer said that it leaves. A reconnect would only find nobody until the catalog knows that, too. */
 		source->state = SOURCE_ENDED;
 		/* If it stays listed, it only closed an unused connection after it had disconnected us. */
-		source->was_cut_off = was_running && source->remembers;
+		source->was_cut_off = was_running;
 		if (source->was_cut_off)
 			stream_timer_set(streams_of(source), &source->timer, now + CONSUMER_REJOIN_EVERY);
 		source->knows_next = false;
@@ -209,7 +201,7 @@ static void rest_after_end(struct source *source, msec now)
 	if (source->end.step == END_DUE) {
 		stream_timer_set(streams, &source->timer, now + rng_jitter(&streams->rng, source->retry, RETRY_JITTER));
 		source->retry = backoff_next(&retry_backoff, source->retry);
-	} else if (source->consumer->options.rejoins && source->has_accounting && stream_run_is_persistent(source->read->run)) {
+	} else if (source->consumer->options.rejoins && stream_run_is_persistent(source->read->run)) {
 		stream_timer_set(streams, &source->timer, now + rng_jitter(&streams->rng, CONSUMER_REJOIN_EVERY, RETRY_JITTER));
 	}
 }
@@ -405,29 +397,13 @@ static void abandon_end(struct source *source, msec now, struct outbox *out)
 void source_linked(struct source *source, msec now, struct outbox *out)
 {
 	if (source_is_repeating_end(source)) {
-		if (source->remembers)
-			source_send_request(source, now, out);
-		else
-			source_refuse(source, now, out);
+		source_send_request(source, now, out);
 		return;
 	}
 	ASSERT(source->state == SOURCE_CONNECTING);
 	source->state = SOURCE_SUBSCRIBING;
 	if (source->leaders != NULL)
 		source->consumer->replication = REPLICATION_PERMITTED;
-	/* It would send everything to each of the crew. */
-	if (source->consumer->options.room > 0 && !source->remembers) {
-		source_give_up(source, now, ERROR_OLDER_RELEASE, out);
-		return;
-	}
-	if ((source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) ||
-		(!group_mode_is_default(&source->consumer->options.mode) && !(source->skills & SKILL_ORDER)) ||
-		(source->consumer->options.from.kind == ORIGIN_LAST && !(source->skills & SKILL_ABOUT)) ||
-		(criteria_needs(source->consumer->options.criteria) & ~source->skills) != 0 ||
-		((source->consumer->options.peeks || source_seeks_limit(source)) && !(source->skills & SKILL_PEEKING))) {
-		source_give_up(source, now, ERROR_OLDER_RELEASE, out);
-		return;
-	}
 	source_send_request(source, now, out);
 	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 }
@@ -515,7 +491,7 @@ static enum error take_refused(struct source *source, const struct arrival *arri
 
 static enum error take_session(struct source *source, const struct stream_message *message)
 {
-	if ((source->state != SOURCE_SUBSCRIBING && source->state != SOURCE_QUEUED) || !source->has_accounting || source->has_session)
+	if ((source->state != SOURCE_SUBSCRIBING && source->state != SOURCE_QUEUED) || source->has_session)
 		return ERROR_MALFORMED;
 	source->session = message->session;
 	source->has_session = true;
@@ -531,7 +507,7 @@ static enum read_succession succession_of(const struct source *source, const str
 	uint64_t run = source->read->run;
 	bool is_durable = stream_run_is_persistent(run) && stream_run_is_persistent(placed->run);
 
-	if (is_durable && source->has_session && source->session.is_restored)
+	if (is_durable && source->session.is_restored)
 		return READ_RESTORED;
 	if (source->consumer->options.room > 0)
 		return is_durable || placed->run == run ? READ_CONTINUED : READ_UNRELATED;
@@ -546,16 +522,12 @@ static void start_reading(struct source *source, const struct stream_message *pl
 {
 	const struct consumer_options *options = &source->consumer->options;
 	struct read_start start = {.link = source->link->id, .succession = succession, .run = placed->run,
-		.first = options->room > 0 ? 0 : placed->sequence, .limit = UINT64_MAX};
+		.first = options->room > 0 ? 0 : placed->sequence, .epoch = source->session.epoch, .limit = source->session.limit};
 
-	if (source->has_session) {
-		start.epoch = source->session.epoch;
-		start.limit = source->session.limit;
-	}
 	source->reading = read_state_start(&source->consumer->reads, source->read, &start);
 	/* In an ordered group, a repeat must run again, because another member may have repeated its predecessor. */
 	if (options->room > 0)
-		dedup_log_attach(&source->read->dedup, start.link, source->has_accounting && !options->answers && !source_is_ordered(source));
+		dedup_log_attach(&source->read->dedup, start.link, !options->answers && !source_is_ordered(source));
 }
 
 void source_advance(struct source *source, uint64_t next)
@@ -583,8 +555,7 @@ static void take_limit(struct source *source, msec now, uint64_t offset, struct 
 	source_connect(source, now, out);
 }
 
-/* STARTED, or PLACED from a producer that remembers: it goes on where we stopped. */
-static enum error take_started(struct source *source, msec now, const struct stream_message *message, struct outbox *out)
+static enum error take_placed(struct source *source, msec now, const struct stream_message *message, struct outbox *out)
 {
 	bool is_crew = source->consumer->options.room > 0;
 	enum read_succession succession = succession_of(source, message);
@@ -593,17 +564,12 @@ static enum error take_started(struct source *source, msec now, const struct str
 
 	if ((source->state != SOURCE_SUBSCRIBING && source->state != SOURCE_QUEUED) || source->refusal != NULL)
 		return ERROR_MALFORMED;
-	if (source->remembers != (message->kind == STREAM_PLACED) || (source->remembers && is_same && message->sequence < source->next))
-		return ERROR_MALFORMED;
-	if (source->has_accounting != source->has_session)
+	if (!source->has_session || (is_same && message->sequence < source->next))
 		return ERROR_MALFORMED;
 	if (source_seeks_limit(source)) {
 		take_limit(source, now, message->sequence, out);
 		return OK;
 	}
-	/* STARTED has no run, so only a smaller offset shows a restart. */
-	if (is_same && message->sequence < source->next)
-		succession = READ_UNRELATED;
 	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
 	/* A new subscription has a new sum. Only `next` goes on from one to the next. */
 	source->state = SOURCE_RUNNING;
@@ -611,15 +577,12 @@ static enum error take_started(struct source *source, msec now, const struct str
 	source->started = now;
 	stream_tally_init(&source->tally);
 	log_event_of(source, now, "source-started", 0, OK);
-	/* An older producer sends no FIELDS, and its records may have any field. */
-	if (!(source->skills & SKILL_V0_7))
-		source->consumer->survey.found = UINT8_MAX;
 	fact = source_put_fact(source, CONSUMER_SUBSCRIBED);
 	fact->sequence = is_crew ? 0 : message->sequence;
 	fact->run = message->run;
 	fact->count = message->sequence; /* for a group member: the end of the stream */
 	fact->again = source->again = message->again;
-	fact->resumes = source->remembers && is_same;
+	fact->resumes = is_same;
 	fact->before = source->before;
 	fact->is_older = succession == READ_RESTORED;
 	source->before = source->link->id;
@@ -632,7 +595,7 @@ static enum error take_started(struct source *source, msec now, const struct str
 	if (!is_crew && message->again > source->read->marked_end)
 		source->read->marked_end = message->again;
 	/* The last acknowledgement may have been lost with its link, or made while there was none. */
-	if (source->remembers && is_same && source->read->acknowledged > source->read->first)
+	if (is_same && source->read->acknowledged > source->read->first)
 		outbox_send(out, source->link->id, stream_wire_taken(source->read->acknowledged));
 	source_lease_begin(source, now, out);
 	return OK;
@@ -659,7 +622,7 @@ static enum error take_next(struct source *source, msec now, const struct stream
 
 static enum error take_stamp(struct source *source, const struct stream_message *message)
 {
-	if (source->state != SOURCE_RUNNING || !source->has_accounting || !source->consumer->options.wants_stamps)
+	if (source->state != SOURCE_RUNNING || !source->consumer->options.wants_stamps)
 		return ERROR_MALFORMED;
 	stamp_drop(&source->stamp);
 	source->stamp.produced = message->produced;
@@ -670,9 +633,11 @@ static enum error take_stamp(struct source *source, const struct stream_message 
 
 static enum error take_oversized(struct source *source, const struct stream_message *message)
 {
-	if (source->state != SOURCE_RUNNING || !source->has_accounting)
+	if (source->state != SOURCE_RUNNING)
 		return ERROR_MALFORMED;
-	source_put_oversized(source, message->sequence, message->size);
+	struct streams_fact *fact = source_put_fact(source, CONSUMER_OVERSIZED);
+	fact->sequence = message->sequence;
+	fact->size = message->size;
 	return OK;
 }
 
@@ -722,7 +687,7 @@ static enum error take_repeated(struct source *source, msec now, const struct st
 	source->listing = LISTING_PRESENT;
 	source->state = SOURCE_SUBSCRIBING;
 	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
-	return take_started(source, now, message, out);
+	return take_placed(source, now, message, out);
 }
 
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
@@ -738,9 +703,8 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	if (source_is_repeating_end(source))
 		return take_repeated(source, now, arrival->message, out);
 	switch (arrival->message->kind) {
-	case STREAM_STARTED:
 	case STREAM_PLACED:
-		return take_started(source, now, arrival->message, out);
+		return take_placed(source, now, arrival->message, out);
 	case STREAM_QUEUED:
 		return take_queued(source, now);
 	case STREAM_REFUSED:
@@ -766,6 +730,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_END:
 		return take_end(source, now, arrival->message);
 	case STREAM_SUBSCRIBE:
+	case STREAM_STARTED:
 	case STREAM_END_ACK:
 	case STREAM_LEFT:
 	case STREAM_ATTACH:

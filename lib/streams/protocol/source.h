@@ -85,9 +85,6 @@ struct source {
 	bool has_session;                /* SESSION was received on this link */
 	uint64_t again;                  /* records before this offset may have been delivered to another consumer */
 	link_id before;                  /* of the last subscription that started */
-	uint64_t skills;                 /* of the peer */
-	bool remembers;                  /* the peer supports ATTACH, JOIN, SINCE and their related messages */
-	bool has_accounting;             /* the peer supports INTRO */
 	struct blob *refusal;            /* the REFUSED message received on this link; NULL: none */
 	struct peer_lack lack;           /* decoded from `refusal` */
 	bool failed;       /* an attempt failed since it last ran */
@@ -127,7 +124,6 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 enum error source_receive_records(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
 struct streams_fact *source_put_fact(struct source *source, enum streams_fact_kind kind); /* about the current link */
 void source_put_gap(struct source *source, msec now, struct range missed);
-void source_put_oversized(struct source *source, uint64_t offset, uint64_t size);
 /* Reports a gap before the offsets that the message covers. Returns false if some of them were received before. */
 bool source_check_gap(struct source *source, msec now, const struct stream_message *message);
 void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */

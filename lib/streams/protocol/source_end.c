@@ -26,7 +26,7 @@ static void send_if_ready(struct source *source, struct outbox *out)
 
 void source_end_begin(struct source *source)
 {
-	bool can_repeat = source->remembers && source->consumer->options.room == 0 && source->leaders == NULL;
+	bool can_repeat = source->consumer->options.room == 0 && source->leaders == NULL;
 
 	source->end = (struct source_end){.step = can_repeat ? END_RECEIVED : END_CONFIRMED, .link = source->link->id};
 }
@@ -36,8 +36,7 @@ void source_end_acknowledge(struct source *source, struct outbox *out)
 	if (source->end.is_acknowledged)
 		return;
 	source->end.is_acknowledged = true;
-	source->end.is_verified = source->verified && !source->read->has_skipped;
-	source->read->has_skipped = false;
+	source->end.is_verified = source->verified;
 	if (source->state == SOURCE_ENDING) {
 		outbox_send(out, source->link->id, stream_wire_end_ack(source->end.is_verified));
 		source_finish(source);

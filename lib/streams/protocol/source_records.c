@@ -1,9 +1,9 @@
 /*
  * source_records.c - turns the records that a source receives into facts.
  *
- * A message usually becomes one fact, without a copy. It is split if it contains records that the owner must not get: oversized
- * records from an older producer, or redeliveries that the dedup log recognises. Each part is then a copy. The owner returns
- * flow control credit for the copies; credit for the rest of the message is returned immediately.
+ * A message usually becomes one fact, without a copy. A GIVEN is split if it contains redeliveries that the dedup log
+ * recognises. Each part is then a copy. The owner returns flow control credit for the copies; credit for the rest of the
+ * message is returned immediately.
  */
 #include "streams/protocol/source.h"
 
@@ -21,8 +21,6 @@ struct slice {
 struct delivery {
 	struct source *source;
 	const struct arrival *arrival;
-	msec now;
-	bool has_oversized;
 	struct bytes rest; /* records that were not processed yet */
 	size_t charged;    /* bytes that the owner will credit */
 	struct outbox *out;
@@ -37,33 +35,12 @@ static uint64_t marked_end(const struct source *source, const struct stream_mess
 	return again > source->read->marked_end ? again : source->read->marked_end;
 }
 
-/* Gives the fact its own message, which holds the slice's records and then its part of the `picked` bits. */
-static void copy_slice(struct streams_fact *fact, const struct stream_message *message, const struct slice *slice)
-{
-	size_t picked_size = message->picked.size > 0 ? (size_t)(fact->span + 7) / 8 : 0;
-	struct blob *copy = blob_new(0, slice->records.size + picked_size);
-	uint8_t *picked = copy->data + slice->records.size;
-
-	ASSERT(slice->records.data != NULL);
-	memcpy(copy->data, slice->records.data, slice->records.size);
-	memset(picked, 0, picked_size);
-	for (uint64_t i = 0; picked_size > 0 && i < fact->span; i++)
-		if (picking_bit(message->picked, slice->offsets.first - message->sequence + i))
-			picked[i / 8] |= (uint8_t)(1U << i % 8);
-	copy->end = slice->records.size + picked_size;
-	fact->message = copy;
-	fact->records = bytes_of(copy->data, slice->records.size);
-	fact->picked = bytes_of(picked, picked_size);
-}
-
 static void put_slice(struct delivery *delivery, const struct slice *slice)
 {
 	const struct stream_message *message = delivery->arrival->message;
 	struct source *source = delivery->source;
 	struct streams_fact *fact;
 
-	if (slice->count == 0)
-		return;
 	fact = source_put_fact(source, CONSUMER_BATCH);
 	fact->sequence = slice->offsets.first;
 	fact->span = slice->offsets.end - slice->offsets.first;
@@ -76,7 +53,8 @@ static void put_slice(struct delivery *delivery, const struct slice *slice)
 		fact->records = message->records;
 		fact->picked = message->picked;
 	} else {
-		copy_slice(fact, message, slice);
+		fact->message = blob_copy(slice->records);
+		fact->records = blob_bytes(fact->message);
 	}
 	delivery->charged += blob_size(fact->message);
 	source_lease_add(source, slice->offsets.first, slice->records);
@@ -84,47 +62,16 @@ static void put_slice(struct delivery *delivery, const struct slice *slice)
 		dedup_log_open(&source->read->dedup, &source->reading->dedup, slice->offsets);
 }
 
-static void skip_oversized(struct delivery *delivery, uint64_t offset, size_t size)
+/* Takes the next `count` records off the message. */
+static struct bytes take_records(struct delivery *delivery, uint64_t count)
 {
-	struct source *source = delivery->source;
+	struct bytes all = delivery->rest, record;
 
-	source_put_oversized(source, offset, size);
-	if (delivery->arrival->message->kind == STREAM_GIVEN) {
-		dedup_log_reject(&source->read->dedup, offset, delivery->out);
-	} else {
-		source->read->has_skipped = true;
-		source_put_gap(source, delivery->now, (struct range){offset, offset + 1});
-	}
-}
-
-/* Delivers the records at these offsets, which are the next ones of the message, except those that are oversized. */
-static void deliver(struct delivery *delivery, struct range offsets)
-{
-	const struct stream_message *message = delivery->arrival->message;
-	struct slice slice = {.offsets = offsets, .records = bytes_of(delivery->rest.data, 0)};
-
-	if (!delivery->has_oversized && offsets.end - offsets.first == message->span) {
-		put_slice(delivery, &(struct slice){offsets, message->count, message->records});
-		return;
-	}
-	for (uint64_t offset = offsets.first; offset < offsets.end; offset++) {
-		struct bytes record;
-
-		if (message->picked.size > 0 && !picking_bit(message->picked, offset - message->sequence))
-			continue;
-		if (!records_next(&delivery->rest, &record))
-			break;
-		if (record.size <= delivery->source->consumer->options.record_max) {
-			slice.count++;
-			slice.records.size = (size_t)(delivery->rest.data - slice.records.data);
-			continue;
-		}
-		slice.offsets.end = offset;
-		put_slice(delivery, &slice);
-		skip_oversized(delivery, offset, record.size);
-		slice = (struct slice){.offsets = {offset + 1, offsets.end}, .records = bytes_of(delivery->rest.data, 0)};
-	}
-	put_slice(delivery, &slice);
+	if (count == delivery->arrival->message->count)
+		return all;
+	for (uint64_t i = 0; i < count; i++)
+		(void)records_next(&delivery->rest, &record);
+	return bytes_of(all.data, all.size - delivery->rest.size);
 }
 
 static void deliver_new(struct delivery *delivery, struct range offsets)
@@ -134,12 +81,10 @@ static void deliver_new(struct delivery *delivery, struct range offsets)
 	while (offsets.first < offsets.end) {
 		bool is_new;
 		uint64_t end = dedup_log_receive(&delivery->source->read->dedup, offsets, is_marked, &is_new, delivery->out);
-		struct bytes record;
+		struct slice slice = {{offsets.first, end}, end - offsets.first, take_records(delivery, end - offsets.first)};
 
 		if (is_new)
-			deliver(delivery, (struct range){offsets.first, end});
-		for (uint64_t offset = offsets.first; !is_new && offset < end; offset++)
-			(void)records_next(&delivery->rest, &record);
+			put_slice(delivery, &slice);
 		offsets.first = end;
 	}
 }
@@ -156,14 +101,13 @@ enum error source_receive_records(struct source *source, msec now, const struct 
 {
 	const struct consumer_options *options = &source->consumer->options;
 	const struct stream_message *message = arrival->message;
-	struct delivery delivery = {.source = source, .arrival = arrival, .now = now, .rest = message->records, .out = out};
+	struct delivery delivery = {.source = source, .arrival = arrival, .rest = message->records, .out = out};
 	struct range offsets = {message->sequence, message->sequence + message->span};
 	struct checksum digest;
 
 	if (source->state != SOURCE_RUNNING || !is_as_requested(options, message))
 		return ERROR_MALFORMED;
-	delivery.has_oversized = !records_check(message->records, message->count, options->record_max);
-	if (delivery.has_oversized && !records_check(message->records, message->count, SIZE_MAX))
+	if (!records_check(message->records, message->count, options->record_max))
 		return ERROR_MALFORMED;
 	/* A group member gets some of the records, in any order, so its offsets show no gaps. */
 	if (message->kind != STREAM_GIVEN && !source_check_gap(source, now, message))
@@ -175,7 +119,7 @@ enum error source_receive_records(struct source *source, msec now, const struct 
 	if (message->kind == STREAM_GIVEN)
 		deliver_new(&delivery, offsets);
 	else
-		deliver(&delivery, offsets);
+		put_slice(&delivery, &(struct slice){offsets, message->count, message->records});
 	ASSERT(delivery.charged <= blob_size(arrival->blob));
 	source->link->uncredited += blob_size(arrival->blob);
 	source->link->expansion += arrival->expansion;

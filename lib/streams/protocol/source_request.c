@@ -6,7 +6,6 @@
  */
 #include "streams/protocol/source.h"
 
-/* The request to a producer that cannot resume has only the stream and the filter. That producer sends only new records. */
 static struct blob *make_request(const struct source *source)
 {
 	const struct consumer_options *options = &source->consumer->options;
@@ -19,8 +18,6 @@ static struct blob *make_request(const struct source *source)
 			.reader = reader,
 			.room = options->room,
 			.answers = options->answers});
-	if (!source->remembers)
-		return stream_wire_subscribe(&options->stream, options->criteria);
 	if (source->knows_next || source_is_repeating_end(source) || stream_run_is_persistent(source->read->run)) {
 		reader.run = source->read->run;
 		reader.next = source->next;
@@ -34,7 +31,7 @@ static void send_start(const struct source *source, msec now, struct origin from
 	if (from.kind == ORIGIN_AGE)
 		from.value += (uint64_t)(now - source->consumer->since);
 	outbox_send(out, source->link->id, stream_wire_since(from));
-	if (from.kind == ORIGIN_AGE && date != 0 && (source->skills & SKILL_V0_7))
+	if (from.kind == ORIGIN_AGE && date != 0)
 		outbox_send(out, source->link->id, stream_wire_date(date));
 }
 
@@ -90,25 +87,24 @@ static void seek_limit(const struct source *source, msec now, struct outbox *out
 
 void source_send_request(const struct source *source, msec now, struct outbox *out)
 {
-	if (source->has_accounting)
-		outbox_send(out, source->link->id, make_intro(source, now));
+	outbox_send(out, source->link->id, make_intro(source, now));
 	if (source_seeks_limit(source)) {
 		seek_limit(source, now, out);
 		return;
 	}
-	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
+	if (source->consumer->options.from.kind != ORIGIN_USUAL)
 		send_start(source, now, source->consumer->options.from, source->consumer->options.from_date, out);
-	if (source->consumer->options.wants_about && (source->skills & SKILL_ABOUT))
+	if (source->consumer->options.wants_about)
 		outbox_send(out, source->link->id, stream_wire_describe());
-	if (source->consumer->options.spares_spool && (source->skills & SKILL_ABOUT))
+	if (source->consumer->options.spares_spool)
 		outbox_send(out, source->link->id, stream_wire_spare());
 	if (!group_mode_is_default(&source->consumer->options.mode))
 		outbox_send(out, source->link->id, stream_wire_mode(&source->consumer->options.mode));
-	if (source->consumer->options.room_max > source->consumer->options.room && (source->skills & SKILL_V0_6))
+	if (source->consumer->options.room_max > source->consumer->options.room)
 		outbox_send(out, source->link->id, stream_wire_grow(source->consumer->options.room_max));
 	if (source->consumer->options.peeks)
 		outbox_send(out, source->link->id, stream_wire_peek());
-	else if (source->skills & SKILL_ROLL_CALL)
+	else if (source->leaders == NULL)
 		send_others(source, out);
 	outbox_send(out, source->link->id, make_request(source));
 }

@@ -12,7 +12,6 @@
 #include "core/base/check.h"
 #include "streams/protocol/roll_call.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
 
 #include <string.h>
 
@@ -230,7 +229,7 @@ struct blob *stream_wire_session(const struct stream_session *session)
 	return blob_from_buffer(&out);
 }
 
-struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills)
+struct blob *stream_wire_stamp(const struct stamp *stamp, bool with_source)
 {
 	struct bytes origin = stamp->origin != NULL ? blob_bytes(stamp->origin) : bytes_of(NULL, 0);
 	struct buffer out = {0};
@@ -238,7 +237,7 @@ struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills)
 	put_kind(&out, STREAM_STAMP);
 	cbor_put_uint(&out, stamp->produced > 0 ? (uint64_t)stamp->produced : 0);
 	cbor_put_bool(&out, stamp->again);
-	cbor_put_bytes(&out, (skills & SKILL_CERTIFIED_NAMES) != 0 ? origin : stamp_origin_claim(origin));
+	cbor_put_bytes(&out, with_source ? origin : stamp_origin_claim(origin));
 	return blob_from_buffer(&out);
 }
 
@@ -621,7 +620,7 @@ static void decode_intro(struct cbor *in, struct stream_intro *intro)
 		cbor_fail(in);
 }
 
-/* The messages of SKILL_ACCOUNTING, DAMAGED, ABOUT and FIELDS. */
+/* The messages from INTRO to EXPOSED, DAMAGED, ABOUT and FIELDS. */
 static void decode_accounting(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_INTRO) {

@@ -160,7 +160,7 @@ struct blob *stream_wire_since(struct origin from);
 struct blob *stream_wire_date(msec date);
 struct blob *stream_wire_intro(const struct stream_intro *intro);
 struct blob *stream_wire_session(const struct stream_session *session);
-struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills); /* skills: of the receiver */
+struct blob *stream_wire_stamp(const struct stamp *stamp, bool with_source); /* the source: see wire/stamp.h */
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
 struct blob *stream_wire_exposed(uint64_t position);
 struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count);

@@ -79,14 +79,8 @@ void streams_close_link(struct streams *streams, struct stream_link *link, enum 
 void streams_refuse_link(struct streams *streams, msec now, struct stream_link *link, const struct peer_lack *lack,
 	struct outbox *out)
 {
-	const struct catalog_peer *known = streams->catalog != NULL ? catalog_find(streams->catalog, &link->peer) : NULL;
-	struct peer_lack told = *lack;
-	struct blob *refused;
+	struct blob *refused = stream_wire_refused(lack);
 
-	/* Older versions reject the faults of validators as malformed. */
-	if (told.fault > JWT_EXPIRED && (known == NULL || !(known->entry->card.skills & SKILL_TICKETS)))
-		told.fault = JWT_BAD_SIGNATURE;
-	refused = stream_wire_refused(&told);
 	/* Closing with a reason overtakes what was sent, so we close when REFUSED is acknowledged. */
 	link->role = LINK_REFUSED;
 	link->early += blob_size(refused);
@@ -142,21 +136,6 @@ static bool may(const struct stream_link *link, enum access_verb verb, const cha
 static enum access_verb verb_of(const struct wish *wish)
 {
 	return wish->peeks ? ACCESS_PEEK : wish->room > 0 ? ACCESS_WORK : ACCESS_READ;
-}
-
-/* An older consumer prints a warning only for ERROR_NOT_ALLOWED. */
-static enum error check_capability(struct producer *producer, const struct stream_link *link, const struct wish *wish,
-	struct bytes criteria)
-{
-	enum error reason = producer->options.is_leader ? leader_refusal(producer, link, wish, criteria) : OK;
-
-	if (reason != ERROR_OLDER_RELEASE)
-		return reason;
-	struct streams_fact *fact = producer_put_fact(producer, PRODUCER_REFUSED);
-	fact->peer = link->peer;
-	fact->link = link->id;
-	fact->reason = reason;
-	return ERROR_NOT_ALLOWED;
 }
 
 /* Returns false unless the message may precede the request now. */
@@ -215,8 +194,8 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 		refusal.reason = ERROR_STREAM_NOT_FOUND;
 	else if (!may(link, verb_of(&wish), producer->options.name))
 		refusal.reason = ERROR_NO_PERMISSION;
-	else
-		refusal.reason = check_capability(producer, link, &wish, message->criteria);
+	else if (producer->options.is_leader)
+		refusal.reason = leader_refusal(producer, link, &wish, message->criteria);
 	wish.peeks |= producer != NULL && wish.room == 0 &&
 		(producer->options.is_leader || (wish.spares_spool && producer->past != NULL && producer->past->is_spool));
 	if (refusal.reason == OK && message->criteria.size > 0 && criteria_new(message->criteria, &wish.criteria) != OK)
@@ -232,23 +211,6 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 
 /* ---- called by the driver ---- */
 
-/* Who is not listed for a moment can do what it could: asked as an older release, it would not go on where we are. */
-static void learn_skills(struct source *source, const struct link *opened)
-{
-	const struct catalog *catalog = source->consumer->streams->catalog;
-
-	if (source->leaders != NULL) {
-		source->skills = SKILL_PEEKING | (opened->skills & (SKILL_ORDER | SKILL_ABOUT | SKILL_V0_6 | SKILL_V0_7));
-		source->remembers = source->has_accounting = true;
-		return;
-	}
-	if (source->read->run != 0 && catalog != NULL && catalog_find(catalog, &opened->peer) == NULL)
-		return;
-	source->skills = opened->skills;
-	source->remembers = (opened->skills & SKILL_RESUMING) != 0;   /* every release with it has SHARING and KEEPING too */
-	source->has_accounting = (opened->skills & SKILL_ACCOUNTING) != 0;
-}
-
 static void linked(void *self, msec now, const struct link *opened, struct outbox *out)
 {
 	struct streams *streams = self;
@@ -262,7 +224,6 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 		stream_timer_set(streams, &link->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 	} else if (link->role != LINK_CLOSED) {   /* else the consumer changed its mind during the dial */
 		ASSERT(link->role == LINK_SOURCE && id_equal(&link->peer, &opened->peer));
-		learn_skills(link->source, opened);
 		link->certificate = opened->certificate;
 		if (may(link, link->source->leaders != NULL ? ACCESS_SERVE : ACCESS_WRITE, link->source->consumer->options.name))
 			source_linked(link->source, now, out);

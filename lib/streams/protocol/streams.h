@@ -17,14 +17,14 @@
  *     C -> P  LEFT      [10, sequence, content?]   instead: the reader leaves; it took everything before `sequence`, and had
  *                       enough, or failed
  *
- * Peers whose cards say SKILL_RESUMING remember how far a reader came. Then these take the places of SUBSCRIBE, STARTED and LEFT:
+ * Only third-party clients use SUBSCRIBE, STARTED and LEFT. Our consumers use these instead, and can resume:
  *
  *     C -> P  ATTACH    [11, stream, criteria, key, run, next]     see struct reader_claim
  *     P -> C  PLACED    [12, next sequence, run, again]     records before `again` may have been seen by another reader
  *     C -> P  TAKEN     [13, sequence]             now and then: it took everything before that
  *     C -> P  PARTED    [14, sequence, content?, stopped?]     as LEFT. stopped: by a signal; the next one may go on from there
  *
- * With SKILL_SHARING, consumers that name the same crew share the records (consumer_group.c). PLACED answers here, too:
+ * Consumers that name the same crew share the records (consumer_group.c). PLACED answers here, too:
  *
  *     C -> P  JOIN      [15, stream, criteria, crew, key, room, answers?]     room: how many records it holds at a time.
  *                       answers?: to each record; refused (10403) if the producer wants none, as one without if it does
@@ -34,12 +34,12 @@
  *     C -> P  ASK       [18]                       after it gave a record back: it has room again
  *     C -> P  ANSWER    [19, sequence, offset, bytes]     a part of the answer to a record; DONE follows the last one
  *
- * With SKILL_KEEPING, a consumer may say before ATTACH or JOIN where it begins if its place is not known:
+ * A consumer may say before ATTACH or JOIN where it begins if its place is not known:
  *
  *     C -> P  SINCE     [20, kind, value]          struct origin
  *     C -> P  STATUS    [21, sequence, status]     before a DONE that says that its command failed: what that ended with
  *
- * With SKILL_ACCOUNTING, a consumer sends INTRO first. The rest is exchanged only on links that began with INTRO:
+ * Our consumers send INTRO first. The rest is exchanged only on links that began with INTRO:
  *
  *     C -> P  INTRO     [22, uptime, record_max, stamps?, commands?, label, limit kind, limit, run, first, acknowledged, next]
  *     P -> C  SESSION   [23, epoch, limit, restored?]     directly before PLACED; see struct stream_session
@@ -49,35 +49,35 @@
  *     C -> P  EXPOSED   [26, position]             before PARTED: the redelivery of records before this position must be marked
  *     C -> P  DONE      with the outcome TASK_INTERRUPTED
  *
- * With SKILL_PEEKING and SKILL_ROLL_CALL, one of these may follow INTRO:
+ * One of these may follow INTRO:
  *
  *     C -> P  PEEK      [27]                       the ATTACH that follows acknowledges nothing; see peek.c
  *     C -> P  OTHERS    [28, stream, list]         other consumers of the stream; see roll_call.h
  *
- * With SKILL_REPLICATED, from the leader of a replicated stream (leader.h):
+ * From the leader of a replicated stream (leader.h):
  *
  *     P -> C  DAMAGED   [29, sequence, count]      the consumer needs these records next, and no replica has them
  *
- * With SKILL_ORDER (member_lease.h):
+ * For ordered groups (member_lease.h):
  *
  *     C -> P  MODE      [30, mode]                 between INTRO and JOIN; see ledger/group_mode.h
  *     C -> P  RENEW     [31, time, carried]        see struct carried_record
  *     P -> C  LEASE     [32, time, duration, progress, blocked]     see struct lease_grant
  *
- * With SKILL_ABOUT:
+ * To describe the stream:
  *
  *     C -> P  DESCRIBE  [33]                       after INTRO; requests ABOUT
  *     P -> C  ABOUT     [34, [form, first, end, start, done], next, group?, spool?]  before SESSION, and again when the form changes
  *
- * With SKILL_V0_6, from the leader of a replicated stream to a plain consumer without criteria:
+ * From the leader of a replicated stream to a plain consumer without criteria:
  *
  *     P -> C  COMPRESSED [36, sequence, count, records]     a BATCH with the records as in records/compression.h
  *
- * With SKILL_V0_6, from a group member:
+ * From a group member:
  *
  *     C -> P  GROW      [37, room_max]             between INTRO and JOIN; see ledger/member_credit.h
  *
- * With SKILL_V0_7, to a consumer that has sent DESCRIBE:
+ * To a consumer that has sent DESCRIBE:
  *
  *     P -> C  FIELDS    [38, count, found]         see records/field_survey.h
  *

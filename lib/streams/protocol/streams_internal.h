@@ -59,7 +59,7 @@ enum link_role {
 /* What a subscriber asks for. */
 struct wish {
 	struct criteria *criteria;             /* NULL: everything */
-	bool remembers;                        /* it said ATTACH or JOIN: it can go on where it stopped */
+	bool remembers;                        /* ATTACH or JOIN; false: the SUBSCRIBE of a third-party client */
 	struct reader_claim reader;           /* then */
 	uint64_t room;                         /* JOIN: records that it holds at a time; 0: it shares with nobody */
 	uint64_t room_max;                     /* GROW */
@@ -102,6 +102,12 @@ struct stream_link {
 	size_t expansion;                      /* SOURCE: the part of them that decompression has made */
 	struct queue deferred;                 /* SOURCE: struct blob *; see source_compressed.c */
 };
+
+/* True for a mosaik node. Any other client gets no COMPRESSED, FIELDS, unrequested LEASE or certified name. */
+static inline bool stream_link_has_extensions(const struct stream_link *link)
+{
+	return (link->skills & SKILLS_OF_0_7) == SKILLS_OF_0_7;
+}
 
 /* ---- facts: struct streams_fact ---- */
 

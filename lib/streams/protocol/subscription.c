@@ -293,10 +293,15 @@ void subscription_queue(struct subscription *subscription, struct blob *message)
 struct blob *subscription_report_fields(struct subscription *subscription, struct field_survey survey)
 {
 	if (!field_survey_is_news(survey, subscription->reported) || !subscription->link->wants_about ||
-		!(subscription->link->skills & SKILL_V0_7))
+		!stream_link_has_extensions(subscription->link))
 		return NULL;
 	subscription->reported = survey;
 	return stream_wire_fields(survey);
+}
+
+static struct blob *stamp_message(const struct subscription *subscription)
+{
+	return stream_wire_stamp(&subscription->stamp, stream_link_has_extensions(subscription->link));
 }
 
 static bool queue_takes(const struct subscription *subscription, const struct offer *offer)
@@ -340,24 +345,15 @@ bool subscription_offer(struct subscription *subscription, msec now, const struc
 		stamp_drop(&subscription->stamp);
 		subscription->stamp = stamp_keep(offer->stamp);
 		if (waits)
-			subscription_queue(subscription, stream_wire_stamp(offer->stamp, subscription->link->skills));
+			subscription_queue(subscription, stamp_message(subscription));
 		else
-			subscription_send(subscription, now, stream_wire_stamp(offer->stamp, subscription->link->skills), out);
+			subscription_send(subscription, now, stamp_message(subscription), out);
 	}
 	if (waits)
 		enqueue(subscription, &(struct queued){blob_keep(offer->message), offer->records, offer->is_late});
 	else
 		send(subscription, now, &(struct queued){.message = blob_keep(offer->message), .records = offer->records}, out);
 	return true;
-}
-
-/* Damaged records without an offset leave no gap, so they are reported by a sum that does not match. */
-static void report_unnumbered(const struct subscription *subscription, struct stream_sum *sum)
-{
-	if (subscription->link->skills & SKILL_DAMAGE_COUNT)
-		sum->count += subscription->unnumbered.end - subscription->unnumbered.first;
-	else
-		sum->hash.byte[0] ^= 1;
 }
 
 void subscription_queue_end(struct subscription *subscription)
@@ -370,8 +366,9 @@ void subscription_queue_end(struct subscription *subscription)
 			&(struct queued){.message = stream_wire_next(subscription_reach(subscription), subscription->skipped)});
 	if (subscription->stops_at_end || subscription->limit == UINT64_MAX)
 		subscription->unnumbered.end = subscription->producer->ledger.unnumbered;
+	/* Damaged records without an offset leave no gap, so they are reported by a sum that does not match. */
 	if (subscription->unnumbered.end > subscription->unnumbered.first)
-		report_unnumbered(subscription, &sum);
+		sum.count += subscription->unnumbered.end - subscription->unnumbered.first;
 	enqueue(subscription, &(struct queued){.message = stream_wire_end(&sum)});
 	subscription->ended = true;
 }

@@ -215,7 +215,7 @@ static void say_stream_accounting(void)
 
 	say("streams", STREAM_INTRO, stream_wire_intro(&intro), read_stream);
 	say("streams", STREAM_SESSION, stream_wire_session(&(struct stream_session){9, 90, true}), read_stream);
-	say("streams", STREAM_STAMP, stream_wire_stamp(&stamp, 0), read_stream);
+	say("streams", STREAM_STAMP, stream_wire_stamp(&stamp, false), read_stream);
 	say("streams", STREAM_OVERSIZED, stream_wire_oversized(300, 70000), read_stream);
 	say("streams", STREAM_EXPOSED, stream_wire_exposed(301), read_stream);
 	say("streams", STREAM_PEEK, stream_wire_peek(), read_stream);

@@ -152,11 +152,14 @@ static void subscribe(struct lone *lone, link_id id, unsigned peer)
 static void run(struct lone *lone, link_id link)
 {
 	struct keypair pair = fake_pair(1);
-	struct blob *started = stream_wire_started(0);
+	struct blob *session = stream_wire_session(&(struct stream_session){.limit = UINT64_MAX});
+	struct blob *placed = stream_wire_placed(0, UINT64_C(1) << 63, 0);
 
 	node_linked(lone->node, lone->now, PROTOCOL_STREAMS, &(struct link){.id = link, .peer = pair.public_key});
-	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, started), OK);
-	blob_drop(started);
+	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, session), OK);
+	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, placed), OK);
+	blob_drop(session);
+	blob_drop(placed);
 	lone_drop_effects(lone);
 }
 
@@ -413,7 +416,8 @@ static void what_a_producer_says_is_lacking_is_handed_up(void **state)
 		.audience = bytes_of_text("logs")};
 	struct lone *lone = lone_new();
 	struct keypair pair = fake_pair(1);
-	struct blob *refused = stream_wire_refused(&lack), *started = stream_wire_started(0);
+	struct blob *refused = stream_wire_refused(&lack), *session = stream_wire_session(&(struct stream_session){.limit = UINT64_MAX});
+	struct blob *placed = stream_wire_placed(0, UINT64_C(1) << 63, 0);
 	struct node_fact fact;
 	link_id link;
 
@@ -425,10 +429,12 @@ static void what_a_producer_says_is_lacking_is_handed_up(void **state)
 	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, refused), OK);
 	node_check(lone->node);
 	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, refused), ERROR_MALFORMED);
-	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, started), ERROR_MALFORMED);
+	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, session), OK);
+	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, placed), ERROR_MALFORMED);
 	node_unlinked(lone->node, lone->now, PROTOCOL_STREAMS, link, ERROR_NOT_ALLOWED);
 	blob_drop(refused);
-	blob_drop(started);
+	blob_drop(session);
+	blob_drop(placed);
 	assert_true(node_next_fact(lone->node, &fact) && fact.stream.kind == CONSUMER_LOST);
 	assert_int_equal(fact.stream.lack.fault, JWT_EXPIRED);
 	assert_true(bytes_equal(fact.stream.lack.audience, lack.audience));

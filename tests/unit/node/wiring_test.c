@@ -263,8 +263,10 @@ static void a_producer_that_is_too_far_is_left(void **state)
 	link = lone_expect_call(lone, 1);
 	node_set_rtt(lone->node, &pair.public_key, 1001);
 	node_linked(lone->node, lone->now, PROTOCOL_STREAMS, &(struct link){.id = link, .peer = pair.public_key});
-	effect = lone_expect(lone, EFFECT_SEND, PROTOCOL_STREAMS);
-	effect_drop(&effect);
+	for (int i = 0; i < 2; i++) {   /* INTRO and ATTACH */
+		effect = lone_expect(lone, EFFECT_SEND, PROTOCOL_STREAMS);
+		effect_drop(&effect);
+	}
 	effect = lone_expect(lone, EFFECT_CLOSE, PROTOCOL_STREAMS);
 	assert_true(effect.link == link && effect.reason == ERROR_CANCELLED);
 	lone_free(lone);
@@ -276,14 +278,17 @@ static void end_of(struct lone *lone, link_id link)
 {
 	struct stream_sum sum = {0, 0, id_hash(bytes_of(NULL, 0))};
 	struct keypair pair = fake_pair(1);
-	struct blob *started = stream_wire_started(0), *end = stream_wire_end(&sum);
+	struct blob *session = stream_wire_session(&(struct stream_session){.limit = UINT64_MAX});
+	struct blob *placed = stream_wire_placed(0, UINT64_C(1) << 63, 0), *end = stream_wire_end(&sum);
 
 	node_linked(lone->node, lone->now, PROTOCOL_STREAMS, &(struct link){.id = link, .peer = pair.public_key});
-	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, started), OK);
+	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, session), OK);
+	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, placed), OK);
 	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_STREAMS, link, end), OK);
 	node_acknowledge(lone->node, link);
 	node_unlinked(lone->node, lone->now, PROTOCOL_STREAMS, link, OK);
-	blob_drop(started);
+	blob_drop(session);
+	blob_drop(placed);
 	blob_drop(end);
 	lone_drop_effects(lone);
 }

@@ -13,12 +13,13 @@ struct alone {
 	struct outbox out;
 	struct consumer *consumer;
 	struct id peer;
+	uint64_t run; /* of the producer */
 	msec now;
 };
 
 static inline struct alone alone_new(void)
 {
-	struct alone a = {.peer = mesh_id(7), .now = 1000};
+	struct alone a = {.peer = mesh_id(7), .run = UINT64_C(1) << 63, .now = 1000};
 
 	a.streams = streams_new(&(struct streams_options){.self = mesh_id(1), .seed = 5}, a.now);
 	a.consumer = consumer_new(a.streams, a.now,
@@ -99,18 +100,30 @@ static inline link_id next_connect(struct alone *a)
 	return link;
 }
 
-/* Links and takes the SUBSCRIBE. */
-static inline void accept_link(struct alone *a, link_id link)
+static inline void expect_sent(struct alone *a, enum stream_message_kind kind)
 {
+	struct effect effect = next_effect(a, EFFECT_SEND);
 	struct stream_message message;
-	struct effect effect;
 
-	streams_ops.linked(a->streams, a->now, &(struct link){.id = link, .peer = a->peer}, &a->out);
-	effect = next_effect(a, EFFECT_SEND);
 	assert_int_equal(stream_wire_decode(blob_bytes(effect.payload), &message), OK);
-	assert_int_equal(message.kind, STREAM_SUBSCRIBE);
+	assert_int_equal(message.kind, kind);
 	assert_int_equal(message.criteria.size, 0);
 	effect_drop(&effect);
+}
+
+/* Opens the link, and takes the consumer's request. */
+static inline void accept_link(struct alone *a, link_id link)
+{
+	streams_ops.linked(a->streams, a->now, &(struct link){.id = link, .peer = a->peer}, &a->out);
+	expect_sent(a, STREAM_INTRO);
+	expect_sent(a, STREAM_ATTACH);
+}
+
+/* Accepts the request, as a producer without a data directory. */
+static inline void place(struct alone *a, link_id link, uint64_t next)
+{
+	assert_int_equal(give(a, link, stream_wire_session(&(struct stream_session){.limit = UINT64_MAX})), OK);
+	assert_int_equal(give(a, link, stream_wire_placed(next, a->run, 0)), OK);
 }
 
 static inline struct streams_fact next_fact(struct alone *a, enum streams_fact_kind kind)
@@ -136,7 +149,7 @@ static inline link_id run_at(struct alone *a, uint64_t next)
 	link_id link = next_connect(a);
 
 	accept_link(a, link);
-	assert_int_equal(give(a, link, stream_wire_started(next)), OK);
+	place(a, link, next);
 	assert_true(next_fact(a, CONSUMER_SUBSCRIBED).sequence == next);
 	return link;
 }

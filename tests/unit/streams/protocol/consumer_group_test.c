@@ -15,12 +15,12 @@ struct scene {
 	struct consumer *worker[MESH_NODES];
 	link_id link[MESH_NODES];
 	uint64_t holds[MESH_NODES][64];
+	link_id delivered_by[MESH_NODES][64]; /* for each of `holds` */
 	size_t held[MESH_NODES];
-	bool ended[MESH_NODES];
+	bool connected[MESH_NODES], ended[MESH_NODES];
 	unsigned given[RECORDS], done[RECORDS];
 	unsigned marked[RECORDS];
 	uint64_t written, gave_up, lost;
-	bool runs_commands;
 	struct bytes criteria;
 };
 
@@ -29,7 +29,6 @@ static struct scene *scene_new(size_t nodes, struct producer_options options)
 	struct scene *scene = memory_new(sizeof *scene);
 
 	scene->mesh = mesh_new(nodes, 7);
-	scene->mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	options.stream = id_hash(bytes_of_text("jobs"));
 	scene->producer = producer_new(scene->mesh->node[0].streams, scene->mesh->now, &options);
 	return scene;
@@ -48,6 +47,7 @@ static void on_batch(struct scene *scene, size_t n, const struct streams_fact *f
 		uint64_t number = fact->sequence + i;
 
 		assert_true(scene->held[n] < 64 && number < RECORDS);
+		scene->delivered_by[n][scene->held[n]] = fact->link;
 		scene->holds[n][scene->held[n]++] = number;
 		scene->given[number]++;
 		scene->marked[number] += fact->again > number;
@@ -57,12 +57,12 @@ static void on_batch(struct scene *scene, size_t n, const struct streams_fact *f
 
 static void on_fact(struct scene *scene, size_t n, const struct streams_fact *fact)
 {
+	if (fact->kind == CONSUMER_SUBSCRIBED || fact->kind == CONSUMER_LOST)
+		scene->connected[n] = fact->kind == CONSUMER_SUBSCRIBED;
 	if (fact->kind == CONSUMER_SUBSCRIBED)
 		scene->link[n] = fact->link;
 	else if (fact->kind == CONSUMER_BATCH)
 		on_batch(scene, n, fact);
-	else if (fact->kind == CONSUMER_LOST)
-		scene->held[n] = 0;
 	else if (fact->kind == CONSUMER_ENDED) {
 		assert_true(fact->verified && scene->held[n] == 0);
 		scene->ended[n] = true;
@@ -96,7 +96,7 @@ static void subscribe(struct scene *scene, size_t n, uint64_t room)
 		&(struct consumer_options){.stream = id_hash(bytes_of_text("jobs")),
 			.record_max = RECORD_MAX,
 			.crew = id_hash(bytes_of_text("crew")),
-			.runs_commands = scene->runs_commands,
+			.runs_commands = true,
 			.criteria = scene->criteria,
 			.room = room});
 	consumer_producer_found(node->streams, scene->mesh->now, scene->worker[n], &scene->mesh->node[0].id, &node->out);
@@ -116,11 +116,13 @@ static void report(struct scene *scene, size_t n, size_t i, enum task_outcome ou
 {
 	struct mesh_node *node = &scene->mesh->node[n];
 	uint64_t number = scene->holds[n][i];
+	link_id link = scene->delivered_by[n][i];
 
 	assert_true(i < scene->held[n]);
 	scene->holds[n][i] = scene->holds[n][--scene->held[n]];
+	scene->delivered_by[n][i] = scene->delivered_by[n][scene->held[n]];
 	scene->done[number] += outcome == TASK_DONE;
-	consumer_done(node->streams, scene->link[n], number, outcome, &node->out);
+	consumer_done(node->streams, link, number, outcome, &node->out);
 	run(scene);
 }
 
@@ -133,9 +135,9 @@ static void cut_link(struct scene *scene, size_t n, enum error reason)
 		consumer_free(node->streams, scene->worker[n], &node->out);
 		outbox_fini(&node->out);
 		scene->worker[n] = NULL;
+		scene->held[n] = 0;
 	}
 	mesh_cut(scene->mesh, mesh_wire_of(scene->mesh, n), ERROR_IDLE, reason);
-	scene->held[n] = 0;
 	run(scene);
 }
 
@@ -314,18 +316,6 @@ static void a_late_member_returns_its_unacknowledged_records(void **state)
 	scene_free(scene);
 }
 
-/* An older producer would send every record to every member. */
-static void a_member_does_not_join_a_producer_without_groups(void **state)
-{
-	struct scene *scene = scene_new(2, defaults);
-
-	(void)state;
-	scene->mesh->skills = 0;
-	subscribe(scene, 1, 1);
-	assert_int_equal(producer_subscribers(scene->producer), 0);
-	scene_free(scene);
-}
-
 static void a_member_with_another_filter_is_refused_by_an_empty_group(void **state)
 {
 	const struct criterion wanted = {CRITERION_NOT_EQUAL, bytes_of_text("s"), bytes_of_text("500")};
@@ -336,7 +326,6 @@ static void a_member_with_another_filter_is_refused_by_an_empty_group(void **sta
 	(void)state;
 	assert_int_equal(criteria_encode(&wanted, 1, &first), OK);
 	assert_int_equal(criteria_encode(&mistyped, 1, &second), OK);
-	scene->mesh->skills |= SKILL_V0_7;
 	scene->criteria = buffer_bytes(&first);
 	subscribe(scene, 1, 1);
 	produce(scene, 5);
@@ -372,7 +361,8 @@ static void a_replaced_connection_uses_up_no_retry(void **state)
 		mesh_sleep(scene->mesh, 500);
 		run(scene);
 		assert_int_equal(scene->gave_up, !is_replaced);
-		assert_int_equal(scene->marked[0], is_replaced);
+		assert_int_equal(scene->given[0], 1); /* the member still runs it */
+		assert_int_equal(consumer_is_assigned(scene->mesh->node[1].streams, scene->delivered_by[1][0], 0), is_replaced);
 		scene_free(scene);
 	}
 }
@@ -397,9 +387,9 @@ static void every_record_is_done(void **state)
 					what < 50           ? TASK_DONE
 						: what < 55 ? TASK_FAILED
 							    : TASK_NOT_STARTED);
-			else if (what < 62 && scene->link[n] != 0 && scene->held[n] > 0)
+			else if (what < 62 && scene->connected[n] && scene->held[n] > 0)
 				cut_link(scene, n, ERROR_REFUSED);
-			else if (what < 64 && scene->held[n] > 0)
+			else if (what < 64 && scene->connected[n] && scene->held[n] > 0)
 				cut_link(scene, n, ERROR_IDLE);
 			else if (what < 70)
 				mesh_sleep(scene->mesh, (msec)rng_below(&rng, 3000));
@@ -431,8 +421,6 @@ static struct scene *scene_with_command(void)
 {
 	struct scene *scene = scene_new(2, (struct producer_options){.max_stall = 20000, .linger = MSEC_NEVER});
 
-	scene->mesh->skills |= SKILL_ACCOUNTING;
-	scene->runs_commands = true;
 	subscribe(scene, 1, 1);
 	return scene;
 }
@@ -513,7 +501,6 @@ int main(void)
 		cmocka_unit_test(an_unstarted_record_is_reassigned_immediately),
 		cmocka_unit_test(a_group_keeps_its_offset),
 		cmocka_unit_test(a_late_member_returns_its_unacknowledged_records),
-		cmocka_unit_test(a_member_does_not_join_a_producer_without_groups),
 		cmocka_unit_test(a_member_with_another_filter_is_refused_by_an_empty_group),
 		cmocka_unit_test(a_replaced_connection_uses_up_no_retry),
 		cmocka_unit_test(every_record_is_done),

@@ -14,7 +14,7 @@ static void batches_become_facts_and_credit(void **state)
 	(void)state;
 	found(&a, false);
 	link = run_at(&a, 3);
-	assert_int_equal(next_effect(&a, EFFECT_CONSUMED).bytes, 3);   /* STARTED was used up at once */
+	assert_int_equal(next_effect(&a, EFFECT_CONSUMED).bytes, 26);   /* SESSION and PLACED were used up at once */
 	assert_int_equal(give(&a, link, message), OK);
 	assert_false(has_effect(&a));   /* none for the batch before its reader is done */
 	fact = next_fact(&a, CONSUMER_BATCH);
@@ -80,6 +80,7 @@ static void a_gap_over_a_reconnect_is_counted(void **state)
 	lose(&a, link, ERROR_IDLE);
 	next_fact(&a, CONSUMER_LOST);
 	until_retry(&a);
+	a.run++;
 	link = run_at(&a, 2);
 	assert_int_equal(give(&a, link, batch(2, 1, 1)), OK);
 	expect_batch(&a, 2, 1);
@@ -172,8 +173,9 @@ static void messages_out_of_order_are_violations(void **state)
 	accept_link(&a, link);
 	assert_int_equal(give(&a, link, batch(0, 1, 1)), ERROR_MALFORMED);
 	assert_int_equal(give(&a, link, stream_wire_end(&sum)), ERROR_MALFORMED);
-	assert_int_equal(give(&a, link, stream_wire_started(0)), OK);
 	assert_int_equal(give(&a, link, stream_wire_started(0)), ERROR_MALFORMED);
+	place(&a, link, 0);
+	assert_int_equal(give(&a, link, stream_wire_placed(0, a.run, 0)), ERROR_MALFORMED);
 	assert_int_equal(give(&a, link, stream_wire_end_ack(true)), ERROR_MALFORMED);
 	assert_int_equal(give(&a, link, stream_wire_subscribe(&stream, bytes_of(NULL, 0))), ERROR_MALFORMED);
 	assert_int_equal(give(&a, link, stream_wire_end(&sum)), OK);
@@ -218,7 +220,7 @@ static void freeing_cancels_and_drops_facts(void **state)
 	second = next_connect(&a);
 	accept_link(&a, second);
 	assert_int_equal(give(&a, link, blob_keep(held)), OK);
-	assert_int_equal(give(&a, second, stream_wire_started(0)), OK);
+	place(&a, second, 0);
 	assert_int_equal(held->references, 2);
 	discard_effects(&a);
 	consumer_free(a.streams, a.consumer, &a.out);

@@ -6,7 +6,6 @@
 #include "streams/ledger/ledger.h"
 #include "streams/ledger/member_credit.h"
 
-#define SKILLS_0_5 (SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING)
 #define MEMBERS_MAX 24
 #define ROUND_TRIP 100 /* msec */
 
@@ -52,13 +51,12 @@ static void run(struct scene *scene)
 }
 
 /* The producer retains `count` records of `size` bytes. */
-static struct scene scene_new(uint64_t skills, uint64_t count, size_t size)
+static struct scene scene_new(uint64_t count, size_t size)
 {
 	struct scene scene = {.mesh = mesh_new(MESH_NODES, 7)};
 	struct mesh_node *node = scene.mesh->node;
 	uint64_t batch = u64_max(1, 64 * KIB / size);
 
-	scene.mesh->skills = skills;
 	scene.producer = producer_new(node->streams, scene.mesh->now,
 		&(struct producer_options){.stream = mesh_id(98), .max_stall = MSEC_NEVER, .linger = 5000, .keep = 32 * MIB});
 	for (uint64_t first = 0; first < count; first += batch)
@@ -100,7 +98,7 @@ static uint64_t acknowledge(struct scene *scene, struct member *member, msec del
 
 static void the_window_doubles_up_to_its_maximum_and_halves_when_records_queue(void **state)
 {
-	struct scene scene = scene_new(SKILLS_0_5 | SKILL_V0_6, 4000, 8);
+	struct scene scene = scene_new(4000, 8);
 	struct member *member = join(&scene, 1, 10, 70);
 
 	(void)state;
@@ -115,20 +113,18 @@ static void the_window_doubles_up_to_its_maximum_and_halves_when_records_queue(v
 	mesh_free(scene.mesh);
 }
 
-static void the_window_is_fixed_unless_both_ends_allow_growth(void **state)
+static void the_window_is_fixed_unless_the_member_allows_growth(void **state)
 {
-	(void)state;
-	for (int is_old = 0; is_old <= 1; is_old++) {
-		struct scene scene = scene_new(SKILLS_0_5 | (is_old ? 0 : SKILL_V0_6), 4000, 8);
+	struct scene scene = scene_new(4000, 8);
 
-		assert_int_equal(acknowledge(&scene, join(&scene, 1, 10, is_old ? 70 : 0), ROUND_TRIP), 10);
-		mesh_free(scene.mesh);
-	}
+	(void)state;
+	assert_int_equal(acknowledge(&scene, join(&scene, 1, 10, 0), ROUND_TRIP), 10);
+	mesh_free(scene.mesh);
 }
 
 static void a_member_that_is_slow_from_the_start_keeps_its_window(void **state)
 {
-	struct scene scene = scene_new(SKILLS_0_5 | SKILL_V0_6, 4000, 8);
+	struct scene scene = scene_new(4000, 8);
 
 	(void)state;
 	assert_int_equal(acknowledge(&scene, join(&scene, 1, 10, 70), MEMBER_CREDIT_DELAY_MAX), 10);
@@ -148,7 +144,7 @@ static void an_unused_window_does_not_grow(void **state)
 
 static void a_stalled_member_with_a_grown_window_does_not_block_its_group(void **state)
 {
-	struct scene scene = scene_new(SKILLS_0_5 | SKILL_V0_6, (uint64_t)2 * LEDGER_OPEN_MAX, 8);
+	struct scene scene = scene_new((uint64_t)2 * LEDGER_OPEN_MAX, 8);
 	struct member *stalled = join(&scene, 1, LEDGER_OPEN_MAX / 2, LEDGER_OPEN_MAX);
 
 	(void)state;
@@ -163,7 +159,7 @@ static void a_stalled_member_with_a_grown_window_does_not_block_its_group(void *
 static void stalled_groups_share_one_budget_and_starve_no_other_group(void **state)
 {
 	const uint64_t size = 64 * KIB, count = 160;
-	struct scene scene = scene_new(SKILLS_0_5, count, size);
+	struct scene scene = scene_new(count, size);
 	struct member *last = NULL;
 	uint64_t total = 0;
 
@@ -184,7 +180,7 @@ static void stalled_groups_share_one_budget_and_starve_no_other_group(void **sta
 static void the_byte_limit_grows_with_the_link(void **state)
 {
 	const uint64_t size = 64 * KIB;
-	struct scene scene = scene_new(SKILLS_0_5, 400, size);
+	struct scene scene = scene_new(400, size);
 	struct member *member = join(&scene, 1, 4096, 0);
 
 	(void)state;
@@ -195,7 +191,7 @@ static void the_byte_limit_grows_with_the_link(void **state)
 
 static void a_member_gets_a_record_that_exceeds_its_share(void **state)
 {
-	struct scene scene = scene_new(SKILLS_0_5, 3, 4 * MIB);
+	struct scene scene = scene_new(3, 4 * MIB);
 	struct member *last = NULL;
 
 	(void)state;
@@ -210,7 +206,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_window_doubles_up_to_its_maximum_and_halves_when_records_queue),
-		cmocka_unit_test(the_window_is_fixed_unless_both_ends_allow_growth),
+		cmocka_unit_test(the_window_is_fixed_unless_the_member_allows_growth),
 		cmocka_unit_test(a_member_that_is_slow_from_the_start_keeps_its_window),
 		cmocka_unit_test(an_unused_window_does_not_grow),
 		cmocka_unit_test(a_stalled_member_with_a_grown_window_does_not_block_its_group),

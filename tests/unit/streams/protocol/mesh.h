@@ -60,7 +60,6 @@ struct mesh {
 	struct mesh_node node[MESH_NODES];
 	struct mesh_wire wire[MESH_WIRES];
 	link_id next_odd;
-	uint64_t skills;                       /* of every node: 0, as an older release */
 	bool hold_acks;                        /* acknowledgements wait for mesh_acknowledge */
 	struct blob *inserted;                 /* taken; follows the next message that is sent */
 	unsigned errors;                       /* receive() said no */
@@ -280,7 +279,7 @@ static inline bool mesh_open(struct mesh *mesh, size_t w)
 	mesh->next_odd += 2;
 	for (size_t e = 0; e < 2; e++) {
 		struct mesh_node *node = mesh_node_of(mesh, &wire->end[e]);
-		struct link link = {.id = wire->end[e].id, .peer = mesh_node_of(mesh, &wire->end[1 - e])->id, .skills = mesh->skills,
+		struct link link = {.id = wire->end[e].id, .peer = mesh_node_of(mesh, &wire->end[1 - e])->id, .skills = SKILLS_OF_0_7,
 			.certificate = mesh_node_of(mesh, &wire->end[1 - e])->certificate};
 
 		streams_ops.linked(node->streams, mesh->now, &link, &node->out);

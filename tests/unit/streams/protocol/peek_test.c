@@ -14,7 +14,6 @@ static struct scene scene_with(size_t keep)
 			.max_stall = 20000,
 			.linger = 5000});
 
-	scene.mesh->skills |= SKILL_ACCOUNTING | SKILL_PEEKING;
 	return scene;
 }
 
@@ -57,19 +56,6 @@ static void a_stalled_peek_gets_a_gap_and_does_not_block(void **state)
 	scene_free(&scene);
 }
 
-static void an_older_producer_gets_no_request(void **state)
-{
-	struct scene scene = scene_with(4096);
-
-	(void)state;
-	scene.mesh->skills &= ~(uint64_t)SKILL_PEEKING;
-	start_consumer(&scene, 1, peeking);
-	mesh_run(scene.mesh);
-	assert_int_equal(mesh_expect(scene.mesh, 1, CONSUMER_LOST).reason, ERROR_OLDER_RELEASE);
-	mesh_expect_none(scene.mesh, 0);
-	scene_free(&scene);
-}
-
 static void read_and_work_include_peek(void **state)
 {
 	static const char *const permission[] = {"peek:stream/logs", "read:stream/logs", "work:*/*", "write:stream/logs",
@@ -93,7 +79,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(peeked_records_stay_unmarked_for_the_next_consumer),
 		cmocka_unit_test(a_stalled_peek_gets_a_gap_and_does_not_block),
-		cmocka_unit_test(an_older_producer_gets_no_request),
 		cmocka_unit_test(read_and_work_include_peek),
 	};
 

@@ -30,7 +30,6 @@ static void expect_verdict(size_t certified, const char *permission, uint64_t ro
 			.crew = stream,
 			.room = room});
 
-	mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING;
 	mesh->node[certified].certificate = &certificate;
 	consumer_producer_found(node->streams, mesh->now, consumer, &mesh->node[0].id, &node->out);
 	mesh_run(mesh);

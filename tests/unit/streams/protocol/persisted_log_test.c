@@ -94,7 +94,6 @@ static void a_late_consumer_replays_from_disk(void **state)
 		struct disk disk = {.first = 20, .bad = 50, .bad_count = 7};
 		struct scene scene = {.mesh = mesh_new(2, 7), .written = 1000};
 
-		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 		start(&scene, &disk);
 		start_consumer(&scene, 1, (struct consumer_options){.from = row[i].from});
 		run_with(&scene, &disk);
@@ -117,7 +116,6 @@ static void a_consumer_resumes_across_restarts_and_detects_a_restore(void **stat
 	struct streams_fact fact;
 
 	(void)state;
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, &disk);
 	start_consumer(&scene, 1, (struct consumer_options){.from = {ORIGIN_USUAL, 0}});
 	for (int i = 0; i < 4; i++) {
@@ -186,7 +184,6 @@ static void a_group_resumes_with_its_unfinished_records(void **state)
 
 	(void)state;
 	rng_init(&rng, 3);
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	for (int life = 0; life < 60 && all < 200; life++) {
 		disk.runs = disk.runs < 7 ? disk.runs : 6;
 		start(&scene, &disk);
@@ -217,7 +214,6 @@ static void an_absent_group_repeats_its_disk_read(void **state)
 
 	(void)state;
 	rng_init(&rng, 3);
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, &disk);
 	start_consumer(&scene, 1, crew);
 	mesh_run(scene.mesh);
@@ -295,7 +291,6 @@ static void a_stop_stores_every_lagging_consumer_not_only_the_slowest(void **sta
 		struct consumer_options group = {.crew = mesh_id(99), .room = 60}, plain = {.room = 0};
 		struct ledger ledger;
 
-		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 		start(&scene, &disk);
 		subscribe_with(&scene, 1, plain);
 		subscribe_with(&scene, 2, is_group ? group : plain);
@@ -323,7 +318,6 @@ static void a_new_consumer_starts_at_the_end_beside_one_that_answers(void **stat
 		struct disk disk = {.is_spool = true};
 		struct scene scene = {.mesh = mesh_new(3, 7)};
 
-		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 		start(&scene, &disk);
 		subscribe(&scene, 1, bytes_of(NULL, 0));
 		produce(&scene, 20, 20);
@@ -348,7 +342,6 @@ static void a_spool_keeps_what_a_consumer_acknowledges_after_spare(void **state)
 		struct disk disk = {.is_spool = true};
 		struct scene scene = {.mesh = mesh_new(3, 7)};
 
-		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING;
 		start(&scene, &disk);
 		scene.mesh->inserted = spares ? stream_wire_spare() : NULL;
 		subscribe(&scene, 1, bytes_of(NULL, 0));
@@ -371,7 +364,6 @@ static void a_stop_counts_expired_records_that_only_memory_has(void **state)
 	struct mesh_node *node = &scene.mesh->node[0];
 
 	(void)state;
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, &disk);
 	subscribe_with(&scene, 1, (struct consumer_options){.crew = mesh_id(99), .room = 60});
 	produce(&scene, 20, 20);
@@ -424,7 +416,6 @@ static struct scene scene_with_failed_record(struct disk *disk)
 	struct scene scene = {.mesh = mesh_new(3, 7), .written = JOBS};
 
 	disk->tries_max = 1;
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, disk);
 	assert_int_equal(work_off(&scene, disk, POISON), JOBS);
 	return scene;
@@ -516,7 +507,6 @@ static void a_spool_needs_the_backlog_of_an_absent_group_that_another_reader_has
 	struct scene scene = {.mesh = mesh_new(3, 7), .written = JOBS};
 
 	(void)state;
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, &disk);
 	assert_int_equal(work_off(&scene, &disk, JOBS), JOBS);
 	mesh_sleep(scene.mesh, 2 * stored.max_stall);
@@ -544,7 +534,6 @@ static void a_spool_refuses_a_new_group_instead_of_deleting_the_backlog_of_an_ab
 		bytes_put_be64(group->name.byte, n + 1);
 	}
 	ledger_encode(&ledger, &disk.offsets);
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, &disk);
 	mesh_sleep(scene.mesh, 2 * stored.max_stall);
 	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(scene.producer, scene.mesh->now, &group);

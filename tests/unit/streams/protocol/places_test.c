@@ -28,6 +28,33 @@ static struct consumer *consume(struct mesh *mesh, size_t n, struct bytes criter
 	return consumer;
 }
 
+/* A third-party client at node 0, which sends SUBSCRIBE and so acknowledges nothing. link: odd. */
+static void subscribe_client(struct mesh *mesh, link_id link)
+{
+	struct mesh_node *node = &mesh->node[0];
+	struct id stream = logs();
+	struct blob *request = stream_wire_subscribe(&stream, bytes_of(NULL, 0));
+
+	streams_ops.linked(node->streams, mesh->now, &(struct link){.id = link, .peer = mesh_id((unsigned)link)}, &node->out);
+	assert_int_equal(streams_ops.receive(node->streams, mesh->now, link, request, &node->out), OK);
+	blob_drop(request);
+}
+
+/* Everything that was sent to the only client arrives. */
+static void reach_client(struct mesh *mesh, const struct producer *producer, link_id link)
+{
+	struct subscription_stats stats;
+
+	assert_true(producer_subscription(producer, 0, &stats));
+	streams_ops.sent(mesh->node[0].streams, link, stats.outstanding, &mesh->node[0].out);
+}
+
+static void lose_client(struct mesh *mesh, link_id link)
+{
+	mesh_settle(mesh);
+	streams_ops.unlinked(mesh->node[0].streams, mesh->now, link, ERROR_IDLE, &mesh->node[0].out);
+}
+
 static void leave(struct mesh *mesh, size_t n, struct consumer *consumer)
 {
 	consumer_free(mesh->node[n].streams, consumer, &mesh->node[n].out);
@@ -348,17 +375,16 @@ static void what_a_leaver_did_not_take_is_told_when_nobody_else_has_it(void **st
 
 static void of_who_vanishes_counts_what_reached_it(void **state)
 {
-	struct mesh *mesh = mesh_new(2, 1);
+	struct mesh *mesh = mesh_new(1, 1);
 	struct producer *producer = produce(mesh,
 		(struct producer_options){.tell_undelivered = true, .max_stall = 30000, .linger = 5000});
 
 	(void)state;
-	consume(mesh, 1, bytes_of(NULL, 0));
+	subscribe_client(mesh, 11);
 	put(mesh, producer, letters("abcdefghijklmnopqrstuvwxyz"), 26);
-	mesh_run(mesh);
+	reach_client(mesh, producer, 11);
 	put(mesh, producer, letters("0123456789"), 10);
-	mesh_settle(mesh);               /* sent, and not delivered */
-	mesh_cut(mesh, mesh_wire_of(mesh, 1), ERROR_IDLE, ERROR_IDLE);
+	lose_client(mesh, 11);
 	mesh_expect(mesh, 0, PRODUCER_SUBSCRIBED);
 	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).reason, ERROR_IDLE);
 	expect_untaken(mesh, 26, "0123456789");
@@ -368,30 +394,28 @@ static void of_who_vanishes_counts_what_reached_it(void **state)
 /* Without --undelivered nothing is kept, but it is counted. */
 static void what_did_not_reach_who_vanishes_is_lost_unless_another_was_sent_it(void **state)
 {
-	struct mesh *mesh = mesh_new(4, 1);
+	struct mesh *mesh = mesh_new(1, 1);
 	struct producer *producer = produce(mesh, defaults);
 	struct streams_fact fact;
 
 	(void)state;
-	consume(mesh, 1, bytes_of(NULL, 0));
+	subscribe_client(mesh, 11);
 	put(mesh, producer, letters("abc"), 3);
-	mesh_run(mesh);
-	consume(mesh, 2, bytes_of(NULL, 0));
-	mesh->hold_acks = true;
+	reach_client(mesh, producer, 11);
+	subscribe_client(mesh, 13);
 	put(mesh, producer, letters("def"), 3);
 	put(mesh, producer, letters("gh"), 2);
-	mesh_run(mesh);
-	consume(mesh, 3, bytes_of(NULL, 0));
+	subscribe_client(mesh, 15);
 	for (int i = 0; i < 3; i++)
 		mesh_expect(mesh, 0, PRODUCER_SUBSCRIBED);
-	mesh_cut(mesh, mesh_wire_of(mesh, 1), ERROR_IDLE, ERROR_IDLE);
+	lose_client(mesh, 11);
 	fact = mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
 	assert_true(fact.reason == ERROR_IDLE);
 	mesh_expect_none(mesh, 0);       /* the second was sent them, too */
-	mesh_cut(mesh, mesh_wire_of(mesh, 2), ERROR_IDLE, ERROR_IDLE);
+	lose_client(mesh, 13);
 	mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
 	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_LOST).lost, 5);
-	mesh_cut(mesh, mesh_wire_of(mesh, 3), ERROR_IDLE, ERROR_IDLE);
+	lose_client(mesh, 15);
 	mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
 	mesh_expect_none(mesh, 0);
 	mesh_free(mesh);

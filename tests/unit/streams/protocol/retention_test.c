@@ -32,7 +32,6 @@ static void a_late_consumer_starts_at_the_requested_offset(void **state)
 	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
 		struct scene scene = scene_new(3, retaining);
 
-		scene.mesh->skills |= SKILL_ABOUT;
 		produce(&scene, 10, 20);
 		subscribe(&scene, 1, bytes_of(NULL, 0));   /* reads the first ten records and leaves */
 		acknowledge(&scene, 1, 10);

@@ -27,7 +27,6 @@ static inline struct scene scene_new(size_t nodes, struct producer_options optio
 {
 	struct scene scene = {.mesh = mesh_new(nodes, 7)};
 
-	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	options.stream = id_hash(bytes_of_text("logs"));
 	scene.producer = producer_new(scene.mesh->node[0].streams, scene.mesh->now, &options);
 	return scene;

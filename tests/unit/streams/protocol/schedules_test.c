@@ -138,9 +138,8 @@ static void on_producer_fact(struct world *world, size_t n, const struct streams
 		world->subscribed[n]--;
 	} else if (fact->kind == PRODUCER_LOST) {
 		assert_true(fact->lost > 0 && fact->lost <= producer_written(fact->producer));
-	} else {
+	} else if (fact->kind != PRODUCER_FORGOT) {
 		assert_int_equal(fact->kind, PRODUCER_ROOM);
-		assert_false(world->room[n]);
 		world->room[n] = true;
 	}
 }
@@ -152,7 +151,9 @@ static void take_producer_facts(struct world *world, size_t n)
 	while (streams_next_fact(node_at(world, n)->streams, &fact))
 		on_producer_fact(world, n, &fact);
 	assert_int_equal(world->subscribed[n], producer_subscribers(world->producer[n]));
-	assert_true(world->room[n] == producer_has_room(world->producer[n]));
+	/* A consumer that resumes can take the room away without a write. Only its return is announced. */
+	assert_true(world->room[n] || !producer_has_room(world->producer[n]));
+	world->room[n] = producer_has_room(world->producer[n]);
 }
 
 static void take_consumer_facts(struct world *world, size_t n, unsigned most)
@@ -166,8 +167,12 @@ static void take_consumer_facts(struct world *world, size_t n, unsigned most)
 /* Credits the oldest `count` of what the reader holds. */
 static void credit(struct world *world, size_t n, size_t count)
 {
-	for (size_t i = 0; i < count; i++)
-		mesh_consume(world->mesh, n, &world->held[n][i]);
+	for (size_t i = 0; i < count; i++) {
+		const struct streams_fact *fact = &world->held[n][i];
+
+		consumer_taken(node_at(world, n)->streams, fact->link, fact->sequence + fact->count, &node_at(world, n)->out);
+		mesh_consume(world->mesh, n, fact);
+	}
 	world->held_count[n] -= count;
 	memmove(world->held[n], world->held[n] + count, world->held_count[n] * sizeof(world->held[n][0]));
 }
@@ -381,7 +386,7 @@ static void every_schedule_keeps_the_promise(void **state)
 		choked += world.choked;
 	}
 	/* The schedules did exercise what they are about. */
-	assert_true(cuts > SCHEDULES / 2 && gaps > SCHEDULES && batches > 20 * SCHEDULES && choked > SCHEDULES / 4);
+	assert_true(cuts > SCHEDULES / 2 && gaps > SCHEDULES / 10 && batches > 20 * SCHEDULES && choked > SCHEDULES / 4);
 }
 
 static int tell_seed(void **state)

@@ -1,5 +1,5 @@
 /*
- * A consumer and a scripted producer with SKILL_ACCOUNTING: INTRO, stamps, limits, restored data, oversized records, and the
+ * A consumer and a scripted producer: INTRO, stamps, limits, restored data, oversized records, and the
  * dedup log of a group member.
  */
 #include "alone.h"
@@ -7,10 +7,7 @@
 #include "streams/protocol/stream_tally.h"
 #include "streams/protocol/dedup_log.h"
 #include "streams/protocol/member_lease.h"
-#include "core/wire/skill.h"
 
-#define OLDER (SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING)
-#define NEWER (OLDER | SKILL_ACCOUNTING)
 #define RUN(n) (UINT64_C(n) << 32 | 77)
 
 static const struct stream_session plain = {.limit = UINT64_MAX};
@@ -57,11 +54,11 @@ static void sent_done(struct alone *a, link_id link, uint64_t offset, enum task_
 	assert_int_equal(done.outcome, outcome);
 }
 
-static link_id accept_with(struct alone *a, uint64_t skills)
+static link_id open_link(struct alone *a)
 {
 	link_id link = next_connect(a);
 
-	streams_ops.linked(a->streams, a->now, &(struct link){.id = link, .peer = a->peer, .skills = skills}, &a->out);
+	streams_ops.linked(a->streams, a->now, &(struct link){.id = link, .peer = a->peer}, &a->out);
 	return link;
 }
 
@@ -71,16 +68,13 @@ struct start {
 	struct streams_fact fact;
 };
 
-/* session: NULL for an older producer. */
 static struct start start(struct alone *a, const struct stream_session *session, uint64_t run, uint64_t next)
 {
-	struct start result = {.link = accept_with(a, session != NULL ? NEWER : OLDER)};
+	struct start result = {.link = open_link(a)};
 
-	if (session != NULL)
-		result.intro = sent(a, result.link, STREAM_INTRO).intro;
+	result.intro = sent(a, result.link, STREAM_INTRO).intro;
 	discard_effects(a);
-	if (session != NULL)
-		assert_int_equal(give(a, result.link, stream_wire_session(session)), OK);
+	assert_int_equal(give(a, result.link, stream_wire_session(session)), OK);
 	assert_int_equal(give(a, result.link, stream_wire_placed(next, run, 0)), OK);
 	result.fact = next_fact(a, CONSUMER_SUBSCRIBED);
 	return result;
@@ -132,44 +126,13 @@ static void intro_comes_first_and_describes_the_consumer(void **state)
 
 	(void)state;
 	a.now += 700;
-	link = accept_with(&a, NEWER);
+	link = open_link(&a);
 	intro = sent(&a, link, STREAM_INTRO).intro;
 	assert_true(intro.uptime == 700 && intro.record_max == 1000 && intro.wants_stamps && intro.runs_commands);
 	assert_true(intro.label.size == 4 && intro.run == 0 && intro.next == 0);
 	sent(&a, link, STREAM_SINCE);
 	sent(&a, link, STREAM_JOIN);
 	assert_int_equal(give(&a, link, stream_wire_placed(0, RUN(1), 0)), ERROR_MALFORMED); /* SESSION is missing */
-	alone_free(&a);
-}
-
-static void an_older_producer_gets_and_sends_no_new_message(void **state)
-{
-	struct alone a = alone_with((struct consumer_options){.room = 2, .wants_stamps = true});
-	link_id link = start(&a, NULL, RUN(1), 0).link;
-
-	(void)state;
-	assign(&a, link, (struct range){0, 2}, 0);
-	expect_batch(&a, 0, 2);
-	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 1}, 0)), ERROR_MALFORMED);
-	assert_int_equal(give(&a, link, stream_wire_oversized(3, 2000)), ERROR_MALFORMED);
-	consumer_done(a.streams, link, 0, TASK_INTERRUPTED, &a.out);
-	sent_done(&a, link, 0, TASK_NOT_STARTED);
-	consumer_part(a.streams, link, &(struct parting){.exposed = 2}, &a.out);
-	sent(&a, link, STREAM_PARTED);
-	alone_free(&a);
-}
-
-static void an_older_producer_gets_the_last_offset_in_taken(void **state)
-{
-	struct alone a = alone_with((struct consumer_options){.room = 0});
-	link_id link = start(&a, NULL, RUN(1), 0).link;
-
-	(void)state;
-	assert_int_equal(give(&a, link, batch(0, 5, 10)), OK);
-	expect_batch(&a, 0, 5);
-	consumer_part(a.streams, link, &(struct parting){.next = 2, .exposed = 3}, &a.out);
-	assert_int_equal(sent(&a, link, STREAM_TAKEN).sequence, 2);
-	assert_int_equal(sent(&a, link, STREAM_PARTED).sequence, 2);
 	alone_free(&a);
 }
 
@@ -232,10 +195,10 @@ static void a_stamp_applies_until_the_next_one(void **state)
 	struct stamp stamp = {.produced = 1234, .origin = stamp_origin_new(&a.peer, "web1"), .again = true};
 
 	(void)state;
-	assert_int_equal(give(&a, link, stream_wire_stamp(&stamp, 0)), OK);
+	assert_int_equal(give(&a, link, stream_wire_stamp(&stamp, false)), OK);
 	assert_int_equal(give(&a, link, batch(0, 1, 10)), OK);
 	assert_int_equal(give(&a, link, batch(1, 1, 10)), OK);
-	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 5678}, 0)), OK);
+	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 5678}, false)), OK);
 	assert_int_equal(give(&a, link, batch(2, 1, 10)), OK);
 	assert_int_equal(give(&a, link, batch(3, 1, 10)), OK); /* freed with the machine */
 	for (int i = 0; i < 3; i++) {
@@ -304,17 +267,6 @@ static void the_limit_is_fixed_by_the_first_connection(void **state)
 	alone_free(&a);
 }
 
-static void a_limit_needs_a_newer_producer(void **state)
-{
-	struct alone a = alone_with((struct consumer_options){.to = {LIMIT_OFFSET, 5}});
-
-	(void)state;
-	accept_with(&a, OLDER);
-	assert_int_equal(next_effect(&a, EFFECT_CLOSE).reason, ERROR_OLDER_RELEASE);
-	assert_int_equal(next_fact(&a, CONSUMER_LOST).reason, ERROR_OLDER_RELEASE);
-	alone_free(&a);
-}
-
 static void a_producer_is_unread_until_its_end_arrives(void **state)
 {
 	struct alone a = alone_with((struct consumer_options){.to = {LIMIT_END, 0}});
@@ -363,86 +315,6 @@ static void an_oversized_record_is_reported_with_its_size(void **state)
 	assert_true(fact.sequence == 0 && fact.size == 2000);
 	assert_int_equal(next_fact(&a, CONSUMER_GAP).count, 1);
 	expect_batch(&a, 1, 1);
-	alone_free(&a);
-}
-
-/* Three records; the one in the middle has 1001 bytes. */
-static struct buffer records_with_oversized(uint64_t first, uint64_t last)
-{
-	struct blob *parts[] = {mesh_batch(first, 1, 10), mesh_batch(0, 1, 1001), mesh_batch(last, 1, 10)};
-	struct buffer records = {0};
-
-	for (size_t i = 0; i < 3; i++) {
-		buffer_append(&records, blob_bytes(parts[i]));
-		blob_drop(parts[i]);
-	}
-	return records;
-}
-
-static size_t credited(struct alone *a)
-{
-	size_t bytes = 0;
-
-	while (has_effect(a))
-		bytes += next_effect(a, EFFECT_CONSUMED).bytes;
-	return bytes;
-}
-
-static void only_the_oversized_record_of_a_filtered_batch_is_skipped(void **state)
-{
-	struct alone a = alone_with((struct consumer_options){.criteria = bytes_of("\x81\x82\x01\x41x", 5)});
-	link_id link = start(&a, NULL, RUN(1), 0).link;
-	struct buffer records = records_with_oversized(1, 9);
-	struct blob *picked = stream_wire_picked(&(struct stream_message){.span = 11,
-		.picked = bytes_of("\x0a\x02", 2),
-		.records = buffer_bytes(&records)}); /* offsets 1, 3 and 9 */
-	struct checksum digest = checksum_of(buffer_bytes(&records));
-	size_t size = blob_size(picked);
-	struct streams_fact fact[2];
-	struct stream_tally tally;
-	struct stream_sum sum;
-
-	(void)state;
-	discard_effects(&a);
-	assert_int_equal(give(&a, link, picked), OK);
-	fact[0] = next_fact(&a, CONSUMER_BATCH);
-	assert_int_equal(next_fact(&a, CONSUMER_OVERSIZED).sequence, 3);
-	assert_int_equal(next_fact(&a, CONSUMER_GAP).count, 1);
-	fact[1] = next_fact(&a, CONSUMER_BATCH);
-	assert_true(fact[0].sequence == 0 && fact[0].span == 3 && fact[0].count == 1 && fact[0].picked.data[0] == 0x02);
-	assert_true(fact[1].sequence == 4 && fact[1].span == 7 && fact[1].count == 1 && fact[1].picked.data[0] == 0x20);
-	for (size_t i = 0; i < 2; i++) {
-		assert_true(records_check(fact[i].records, 1, 10));
-		consumer_consumed(a.streams, link, blob_size(fact[i].message), &a.out);
-		blob_drop(fact[i].message);
-	}
-	assert_int_equal(credited(&a), size);
-	stream_tally_init(&tally);
-	stream_tally_add(&tally, &digest, records.size, 3);
-	sum = stream_tally_sum(&tally);
-	assert_int_equal(give(&a, link, stream_wire_end(&sum)), OK);
-	assert_true(next_fact(&a, CONSUMER_ENDED).verified);
-	consumer_acknowledge(a.streams, link, &a.out);
-	assert_false(sent(&a, link, STREAM_END_ACK).verified);
-	buffer_fini(&records);
-	alone_free(&a);
-}
-
-static void a_member_reports_an_oversized_record_as_failed(void **state)
-{
-	struct alone a = alone_with((struct consumer_options){.room = 10});
-	link_id link = start(&a, NULL, RUN(1), 0).link;
-	struct buffer records = records_with_oversized(20, 22);
-
-	(void)state;
-	assert_int_equal(give(&a, link, stream_wire_given(20, 3, 0, buffer_bytes(&records))), OK);
-	sent_done(&a, link, 21, TASK_FAILED);
-	expect_batch(&a, 20, 1);
-	assert_int_equal(next_fact(&a, CONSUMER_OVERSIZED).size, 1001);
-	expect_batch(&a, 22, 1);
-	consumer_taken(a.streams, link, 2, &a.out);
-	assert_int_equal(sent(&a, link, STREAM_TAKEN).sequence, 3);
-	buffer_fini(&records);
 	alone_free(&a);
 }
 
@@ -524,10 +396,10 @@ static void finished_records_are_processed_again_when_the_log_does_not_apply(voi
 {
 	static const struct stream_session rewound = {.epoch = 10, .limit = UINT64_MAX};
 	static const struct stream_session restored = {.epoch = 9, .limit = UINT64_MAX, .is_restored = true};
-	const struct stream_session *sessions[] = {&rewound, &restored, NULL, &group};
+	const struct stream_session *sessions[] = {&rewound, &restored, &group};
 
 	(void)state;
-	for (size_t i = 0; i < 4; i++) {
+	for (size_t i = 0; i < 3; i++) {
 		struct alone a = alone_with((struct consumer_options){.room = 5, .answers = sessions[i] == &group});
 		link_id old = start(&a, &group, RUN(1), 0).link, link;
 
@@ -566,7 +438,7 @@ static void the_log_forgets_the_oldest_results(void **state)
 static void a_member_parts_before_its_join_is_answered(void **state)
 {
 	struct alone a = alone_with((struct consumer_options){.room = 5});
-	link_id link = accept_with(&a, NEWER);
+	link_id link = open_link(&a);
 
 	(void)state;
 	discard_effects(&a);
@@ -602,19 +474,14 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(intro_comes_first_and_describes_the_consumer),
 		cmocka_unit_test(a_graceful_close_by_a_listed_producer_is_followed_by_a_reconnect),
-		cmocka_unit_test(an_older_producer_gets_and_sends_no_new_message),
-		cmocka_unit_test(an_older_producer_gets_the_last_offset_in_taken),
 		cmocka_unit_test(acknowledgements_without_a_link_reach_the_restarted_producer),
 		cmocka_unit_test(an_end_that_was_acknowledged_too_late_is_reported_in_intro),
 		cmocka_unit_test(a_stamp_applies_until_the_next_one),
 		cmocka_unit_test(restored_data_marks_the_offsets_that_were_read),
 		cmocka_unit_test(the_limit_is_fixed_by_the_first_connection),
-		cmocka_unit_test(a_limit_needs_a_newer_producer),
 		cmocka_unit_test(a_producer_is_unread_until_its_end_arrives),
 		cmocka_unit_test(a_failed_producer_is_unread_unless_it_has_nothing_for_this_host),
 		cmocka_unit_test(an_oversized_record_is_reported_with_its_size),
-		cmocka_unit_test(only_the_oversized_record_of_a_filtered_batch_is_skipped),
-		cmocka_unit_test(a_member_reports_an_oversized_record_as_failed),
 		cmocka_unit_test(a_member_runs_no_command_twice_after_a_restart),
 		cmocka_unit_test(a_result_is_not_sent_for_a_record_that_the_new_link_does_not_hold),
 		cmocka_unit_test(counts_are_translated_between_links),

@@ -3,16 +3,11 @@
 
 #include "streams/protocol/outcome.h"
 
-#define OLDER (SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING)
-
-static uint64_t older = OLDER, newer = OLDER | SKILL_ACCOUNTING;
-
 /* Node 1 has read five records and END, and has acknowledged nothing. */
-static struct scene ended_scene(void **state, struct consumer_options options)
+static struct scene ended_scene(struct consumer_options options)
 {
 	struct scene scene = scene_new(2, defaults);
 
-	scene.mesh->skills = *(uint64_t *)*state;
 	subscribe_with(&scene, 1, options);
 	produce(&scene, 5, 20);
 	end(&scene);
@@ -43,8 +38,9 @@ static void assert_confirmed(struct scene *scene)
 
 static void a_lost_end_ack_is_repeated(void **state)
 {
-	struct scene scene = ended_scene(state, (struct consumer_options){0});
+	struct scene scene = ended_scene((struct consumer_options){0});
 
+	(void)state;
 	acknowledge_end(&scene);
 	cut_link(&scene, 1, ERROR_IDLE);
 	assert_int_equal(consumer_unconfirmed(scene.consumer[1]), 1);
@@ -54,8 +50,9 @@ static void a_lost_end_ack_is_repeated(void **state)
 
 static void a_consumer_with_a_limit_repeats_it_too(void **state)
 {
-	struct scene scene = ended_scene(state, (struct consumer_options){.to = {LIMIT_OFFSET, 5}});
+	struct scene scene = ended_scene((struct consumer_options){.to = {LIMIT_OFFSET, 5}});
 
+	(void)state;
 	acknowledge_end(&scene);
 	cut_link(&scene, 1, ERROR_IDLE);
 	assert_confirmed(&scene);
@@ -64,8 +61,9 @@ static void a_consumer_with_a_limit_repeats_it_too(void **state)
 
 static void a_slow_reader_keeps_the_producer_waiting_on_the_new_link(void **state)
 {
-	struct scene scene = ended_scene(state, (struct consumer_options){0});
+	struct scene scene = ended_scene((struct consumer_options){0});
 
+	(void)state;
 	cut_link(&scene, 1, ERROR_IDLE);
 	for (uint64_t next = 1; next <= 3; next++) {
 		mesh_sleep(scene.mesh, defaults.linger - 1000);
@@ -80,9 +78,10 @@ static void a_slow_reader_keeps_the_producer_waiting_on_the_new_link(void **stat
 
 static void a_stopped_consumer_repeats_it_after_failed_dials_and_a_suspicion(void **state)
 {
-	struct scene scene = ended_scene(state, (struct consumer_options){0});
+	struct scene scene = ended_scene((struct consumer_options){0});
 	struct mesh_node *node = &scene.mesh->node[1], *producer = &scene.mesh->node[0];
 
+	(void)state;
 	acknowledge_end(&scene);
 	consumer_stop(node->streams, scene.consumer[1], &node->out);
 	producer->down = true;
@@ -102,9 +101,10 @@ static void a_stopped_consumer_repeats_it_after_failed_dials_and_a_suspicion(voi
 
 static void a_repetition_is_harmless_if_only_the_confirmation_was_lost(void **state)
 {
-	struct scene scene = ended_scene(state, (struct consumer_options){0});
+	struct scene scene = ended_scene((struct consumer_options){0});
 	size_t wire = mesh_wire_of(scene.mesh, 1);
 
+	(void)state;
 	acknowledge_end(&scene);
 	assert_true(mesh_deliver(scene.mesh, wire, 1));
 	assert_int_equal(producer_subscribers(scene.producer), 0);
@@ -115,8 +115,9 @@ static void a_repetition_is_harmless_if_only_the_confirmation_was_lost(void **st
 
 static void a_producer_that_has_exited_is_not_dialled_again(void **state)
 {
-	struct scene scene = ended_scene(state, (struct consumer_options){0});
+	struct scene scene = ended_scene((struct consumer_options){0});
 
+	(void)state;
 	acknowledge_end(&scene);
 	mesh_cut(scene.mesh, mesh_wire_of(scene.mesh, 1), ERROR_REFUSED, ERROR_IDLE);
 	assert_int_equal(consumer_unconfirmed(scene.consumer[1]), 0);
@@ -126,10 +127,11 @@ static void a_producer_that_has_exited_is_not_dialled_again(void **state)
 
 static void the_records_of_a_restarted_producer_are_read_and_not_acknowledged(void **state)
 {
-	struct scene scene = ended_scene(state, (struct consumer_options){0});
+	struct scene scene = ended_scene((struct consumer_options){0});
 	struct mesh_node *node = &scene.mesh->node[0];
 	struct producer_options options = defaults;
 
+	(void)state;
 	acknowledge_end(&scene);
 	cut_link(&scene, 1, ERROR_IDLE);
 	streams_free(node->streams);
@@ -151,14 +153,13 @@ static void the_records_of_a_restarted_producer_are_read_and_not_acknowledged(vo
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_prestate(a_lost_end_ack_is_repeated, &older),
-		cmocka_unit_test_prestate(a_lost_end_ack_is_repeated, &newer),
-		cmocka_unit_test_prestate(a_consumer_with_a_limit_repeats_it_too, &newer),
-		cmocka_unit_test_prestate(a_slow_reader_keeps_the_producer_waiting_on_the_new_link, &newer),
-		cmocka_unit_test_prestate(a_stopped_consumer_repeats_it_after_failed_dials_and_a_suspicion, &newer),
-		cmocka_unit_test_prestate(a_repetition_is_harmless_if_only_the_confirmation_was_lost, &newer),
-		cmocka_unit_test_prestate(a_producer_that_has_exited_is_not_dialled_again, &newer),
-		cmocka_unit_test_prestate(the_records_of_a_restarted_producer_are_read_and_not_acknowledged, &newer),
+		cmocka_unit_test(a_lost_end_ack_is_repeated),
+		cmocka_unit_test(a_consumer_with_a_limit_repeats_it_too),
+		cmocka_unit_test(a_slow_reader_keeps_the_producer_waiting_on_the_new_link),
+		cmocka_unit_test(a_stopped_consumer_repeats_it_after_failed_dials_and_a_suspicion),
+		cmocka_unit_test(a_repetition_is_harmless_if_only_the_confirmation_was_lost),
+		cmocka_unit_test(a_producer_that_has_exited_is_not_dialled_again),
+		cmocka_unit_test(the_records_of_a_restarted_producer_are_read_and_not_acknowledged),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

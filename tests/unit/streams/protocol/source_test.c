@@ -84,7 +84,7 @@ static void an_ended_producer_is_asked_again_only_if_it_is_new(void **state)
 	alone_free(&a);
 }
 
-static void a_graceful_leave_is_not_followed(void **state)
+static void a_graceful_leave_is_not_followed_at_once(void **state)
 {
 	struct alone a = alone_new();
 	struct streams_fact fact;
@@ -96,7 +96,7 @@ static void a_graceful_leave_is_not_followed(void **state)
 	lose(&a, link, ERROR_GRACEFUL);
 	fact = next_fact(&a, CONSUMER_LOST);
 	assert_true(fact.reason == ERROR_GRACEFUL && !fact.retry_failed);
-	assert_true(streams_ops.deadline(a.streams) == MSEC_NEVER);
+	assert_true(streams_ops.deadline(a.streams) == a.now + CONSUMER_REJOIN_EVERY);
 	found(&a, true);
 	run_at(&a, 10);   /* another producer, another count: no gap */
 	no_fact(&a);
@@ -228,7 +228,7 @@ static void a_quiet_close_without_an_end_is_a_loss(void **state)
 	alone_free(&a);
 }
 
-static void an_oversized_record_is_skipped_on_the_same_link(void **state)
+static void a_record_above_the_announced_maximum_is_a_violation(void **state)
 {
 	struct alone a = alone_new();
 	link_id link;
@@ -238,11 +238,7 @@ static void an_oversized_record_is_skipped_on_the_same_link(void **state)
 	link = run_at(&a, 0);
 	assert_int_equal(give(&a, link, batch(0, 1, 1000)), OK);
 	expect_batch(&a, 0, 1);
-	assert_int_equal(give(&a, link, batch(1, 1, 1001)), OK);
-	assert_int_equal(next_fact(&a, CONSUMER_OVERSIZED).size, 1001);
-	assert_int_equal(next_fact(&a, CONSUMER_GAP).count, 1);
-	assert_int_equal(give(&a, link, batch(2, 1, 10)), OK);
-	expect_batch(&a, 2, 1);
+	assert_int_equal(give(&a, link, batch(1, 1, 1001)), ERROR_MALFORMED);
 	no_fact(&a);
 	alone_free(&a);
 }
@@ -397,7 +393,7 @@ static void gone_in_every_state(void **state)
 		if (stage == 2)
 			lose(&a, link, ERROR_IDLE);
 		else if (stage == 3)
-			assert_int_equal(give(&a, link, stream_wire_started(0)), OK);
+			place(&a, link, 0);
 		discard_effects(&a);
 		gone(&a);
 		if (stage != 2) {
@@ -426,14 +422,14 @@ int main(void)
 		cmocka_unit_test(an_absence_is_no_excuse_for_a_gap),
 		cmocka_unit_test(absences_are_bounded),
 		cmocka_unit_test(an_ended_producer_is_asked_again_only_if_it_is_new),
-		cmocka_unit_test(a_graceful_leave_is_not_followed),
+		cmocka_unit_test(a_graceful_leave_is_not_followed_at_once),
 		cmocka_unit_test(a_graceful_close_during_the_handshake_is_retried),
 		cmocka_unit_test(an_acknowledgement_gets_through_after_goodbye),
 		cmocka_unit_test(a_doubted_producer_goes_on_while_its_link_lives),
 		cmocka_unit_test(a_producer_that_is_doubted_during_the_handshake_may_return),
 		cmocka_unit_test(an_end_is_remembered_through_a_flicker),
 		cmocka_unit_test(a_quiet_close_without_an_end_is_a_loss),
-		cmocka_unit_test(an_oversized_record_is_skipped_on_the_same_link),
+		cmocka_unit_test(a_record_above_the_announced_maximum_is_a_violation),
 		cmocka_unit_test(failures_back_off),
 		cmocka_unit_test(refusals_are_never_hammered),
 		cmocka_unit_test(only_a_lasting_subscription_resets_the_back_off),

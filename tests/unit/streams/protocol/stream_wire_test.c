@@ -137,7 +137,7 @@ static void the_other_accounting_messages_are_decoded(void **state)
 {
 	struct id peer = id_hash(bytes_of_text("peer"));
 	struct stamp stamp = {.produced = 1234, .origin = stamp_origin_new(&peer, "web1"), .again = true};
-	struct blob *blobs[] = {stream_wire_session(&(struct stream_session){9, UINT64_MAX, true}), stream_wire_stamp(&stamp, 0),
+	struct blob *blobs[] = {stream_wire_session(&(struct stream_session){9, UINT64_MAX, true}), stream_wire_stamp(&stamp, false),
 		stream_wire_oversized(300, 70000), stream_wire_exposed(301), stream_wire_done(302, TASK_INTERRUPTED), NULL};
 	struct stream_message message = decode(blobs[0]);
 
@@ -152,7 +152,7 @@ static void the_other_accounting_messages_are_decoded(void **state)
 	assert_true(decode(blobs[3]).kind == STREAM_EXPOSED && decode(blobs[3]).position == 301);
 	assert_int_equal(decode(blobs[4]).outcome, TASK_INTERRUPTED);
 	stamp.origin->end = ID_SIZE - 1;
-	blobs[5] = stream_wire_stamp(&stamp, 0);
+	blobs[5] = stream_wire_stamp(&stamp, false);
 	assert_int_equal(stream_wire_decode(blob_bytes(blobs[5]), &message), ERROR_MALFORMED);
 	for (size_t i = 0; i < sizeof blobs / sizeof blobs[0]; i++)
 		blob_drop(blobs[i]);

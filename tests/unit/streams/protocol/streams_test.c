@@ -119,7 +119,7 @@ static void fan_out_copies_nothing(void **state)
 	assert_ptr_equal(first.message, batch);
 	assert_ptr_equal(second.message, batch);
 	assert_ptr_equal(first.records.data, batch->data + BATCH_HEADROOM);
-	assert_int_equal(batch->references, 2);
+	assert_int_equal(batch->references, 3);   /* the third is the producer's, until they acknowledge */
 	mesh_consume(mesh, 1, &first);
 	mesh_consume(mesh, 2, &second);
 	mesh_free(mesh);
@@ -315,7 +315,7 @@ static void a_damaged_batch_is_never_verified(void **state)
 	}
 }
 
-static void a_gap_over_a_cut_link_is_reported(void **state)
+static void a_consumer_resumes_after_a_cut_link(void **state)
 {
 	struct mesh *mesh = mesh_new(2, 1);
 	struct producer *producer = produce(mesh, 0, defaults);
@@ -335,10 +335,13 @@ static void a_gap_over_a_cut_link_is_reported(void **state)
 	mesh_expect_batch(mesh, 1, 0);
 	fact = mesh_expect(mesh, 1, CONSUMER_LOST);
 	assert_true(fact.reason == ERROR_IDLE && !fact.retry_failed);
-	assert_true(mesh_expect(mesh, 1, CONSUMER_SUBSCRIBED).sequence == 7);
-	fact = mesh_expect(mesh, 1, CONSUMER_GAP);
-	assert_true(fact.sequence == 3 && fact.count == 4);
-	mesh_expect_batch(mesh, 1, 7);
+	assert_true(mesh_expect(mesh, 1, CONSUMER_SUBSCRIBED).sequence == 3);
+	for (uint64_t next = 3; next < 8; next += fact.count) {
+		fact = mesh_expect(mesh, 1, CONSUMER_BATCH);
+		assert_int_equal(fact.sequence, next);
+		mesh_check_content(&fact);
+		mesh_consume(mesh, 1, &fact);
+	}
 	mesh_free(mesh);
 }
 
@@ -394,7 +397,7 @@ static void a_producer_off_the_catalog_is_left_alone(void **state)
 	(void)state;
 	gone(mesh, 1, consumer, 0);
 	mesh_run(mesh);
-	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).reason, ERROR_CANCELLED);
+	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).reason, ERROR_READER_STOPPED);
 	assert_int_equal(mesh_expect(mesh, 1, CONSUMER_LOST).reason, ERROR_CANCELLED);
 	put(mesh, 0, producer, mesh_batch(0, 1, 10), 1);
 	mesh_sleep(mesh, 300000);
@@ -531,9 +534,8 @@ static void the_log_tells_the_story(void **state)
 		"1.211 reader streams: source-started stream=%s peer=%s\n"
 		"2.000 reader streams: source-lost stream=%s peer=%s reason=idle\n"
 		"4.000 reader streams: source-started stream=%s peer=%s\n"
-		"4.000 reader streams: gap stream=%s peer=%s records=1\n"
-		"4.000 reader streams: source-ended stream=%s peer=%s\n",
-		stream, peer, stream, peer, stream, peer, stream, peer, stream, peer, stream, peer);
+		"4.000 reader streams: source-ended stream=%s peer=%s records=1\n",
+		stream, peer, stream, peer, stream, peer, stream, peer, stream, peer);
 	assert_true(n > 0);
 	buffer_append(&lines, bytes_of("", 1));
 	assert_string_equal((const char *)lines.data, expected);
@@ -553,7 +555,7 @@ int main(void)
 		cmocka_unit_test(an_empty_stream_ends_too),
 		cmocka_unit_test(a_reader_that_never_finishes_is_not_waited_for),
 		cmocka_unit_test(a_damaged_batch_is_never_verified),
-		cmocka_unit_test(a_gap_over_a_cut_link_is_reported),
+		cmocka_unit_test(a_consumer_resumes_after_a_cut_link),
 		cmocka_unit_test(a_stream_that_is_not_there_yet_is_found_later),
 		cmocka_unit_test(a_freed_place_is_taken_by_who_waits),
 		cmocka_unit_test(a_producer_off_the_catalog_is_left_alone),

@@ -81,7 +81,7 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 		inquiry->short_of_space++;
 		return;
 	}
-	if (group->status.health.is_estimate || group->disk_free == UINT64_MAX)
+	if (group->disk_free == UINT64_MAX)
 		return;
 	/* The reserve belongs to the data directory, so the size of a stream does not include it. */
 	bool shares_reserve = inquiry->store->shape.kind == BACKUP_STREAM;

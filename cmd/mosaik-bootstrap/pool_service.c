@@ -366,7 +366,6 @@ static const char *founding_obstacle(enum founding_verdict verdict)
 	return NULL;
 }
 
-/* Version 0.6 would remember the registry as an absent store, so a daemon lists it only after the upgrade has ended. */
 static void check_founding(struct pool_service *pool, msec now)
 {
 	struct group *group = stores_group(pool->registry);

@@ -13,6 +13,7 @@
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
 #define LAYOUT_MAX 30 /* fields that this version knows, without the kind */
+#define OMISSIONS_MAX 4
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -37,7 +38,7 @@ enum report_encoding {
 };
 
 /* FIELD selects the encoding by the member's type. */
-#define FIELD_AS(encoding, member) {encoding, offsetof(struct report_item, member)}
+#define FIELD_AS(encoding, member) {encoding, offsetof(struct report_item, member), sizeof(((struct report_item *)0)->member)}
 #define FIELD(member) \
 	FIELD_AS(_Generic(((struct report_item *)NULL)->member, \
 			uint64_t: AS_NUMBER, \
@@ -59,7 +60,7 @@ enum report_encoding {
 
 static const struct report_field {
 	enum report_encoding encoding; /* 0: no more fields */
-	size_t offset;
+	size_t offset, size;
 } layouts[REPORT_KINDS][LAYOUT_MAX] = {
 	[REPORT_NODE] = {FIELD(node.uptime), FIELD(node.neighbours), FIELD(node.peers), FIELD(node.sent), FIELD(node.received),
 		FIELD(node.messages), FIELD(node.news), FIELD(node.refused), FIELD(node.version)},
@@ -122,20 +123,17 @@ static const struct report_field {
 _Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
 _Static_assert(MEMORY_PARTS == 8, "the layout of REPORT_ACCOUNT lists every part");
 
-/* Older versions omit this many fields at the end of a layout. */
-static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1,
-	[REPORT_GROUP] = 7,
-	[REPORT_BACKLOG] = 1,
-	[REPORT_HOLDER] = 3,
-	[REPORT_ABSENT] = 1,
-	[REPORT_GATE] = 2};
-/* They may also omit this many, which follow the optional ones. They too are all present or all absent. */
-static const uint8_t newer_fields[REPORT_KINDS] = {
-	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3, [REPORT_HOLDER] = 2};
-/* The same for a third set, which follows those. */
-static const uint8_t latest_fields[REPORT_KINDS] = {[REPORT_BACKLOG] = 3};
-/* And for those that version 0.8 has added at the end. */
-static const uint8_t added_fields[REPORT_KINDS] = {[REPORT_BACKLOG] = 2, [REPORT_HOLDER] = 1};
+/*
+ * An item may omit this many fields at its end, if they are all zero. Each row is in ascending order. The previous release
+ * reads no other lengths, and the file of holders.h has all of these.
+ */
+static const uint8_t omissions[REPORT_KINDS][OMISSIONS_MAX] = {[REPORT_GROUP] = {4},
+	[REPORT_TROUBLE] = {3},
+	[REPORT_COUNTS] = {5},
+	[REPORT_BACKLOG] = {2, 5, 8, 9},
+	[REPORT_HOLDER] = {1, 3, 6},
+	[REPORT_ABSENT] = {1},
+	[REPORT_GATE] = {2}};
 
 static size_t layout_size(enum report_kind kind)
 {
@@ -225,40 +223,26 @@ static void put_field(struct buffer *out, const struct report_field *field, cons
 	}
 }
 
-static bool needs_newer_fields(const struct report_item *item)
+static bool is_zero(const struct report_field *field, const struct report_item *item)
 {
-	if (item->kind == REPORT_COUNTS)
-		return (item->counted[COUNT_FAILED_REQUESTS] | item->counted[COUNT_COMMITS] | item->counted[COUNT_SYNCS]) != 0;
-	if (item->kind == REPORT_GROUP)
-		return item->group.has_job_history && !item->group.status.health.is_estimate;
-	if (item->kind == REPORT_BACKLOG)
-		return (item->backlog.lost | item->backlog.blocked | item->backlog.stall | item->backlog.delay.kind) != 0;
-	if (item->kind == REPORT_HOLDER)
-		return item->backlog.damaged_files != 0 || item->backlog.sync_time != 0;
-	return item->kind == REPORT_TROUBLE && item->fault_code != FAULT_UNCODED;
+	const uint8_t *value = (const uint8_t *)item + field->offset;
+
+	for (size_t i = 0; i < field->size; i++)
+		if (value[i] != 0)
+			return false;
+	return true;
 }
 
-/* Sets of fields at the end are omitted if they have no content. */
 static size_t fields_to_put(const struct report_item *item)
 {
-	size_t count = layout_size(item->kind);
+	const uint8_t *omission = omissions[item->kind];
+	size_t all = layout_size(item->kind), zeros = 0, omitted = 0;
 
-	if (added_fields[item->kind] > 0 && (item->backlog.kept > 0 || !id_is_zero(&item->backlog.awaited)))
-		return count;
-	count -= added_fields[item->kind];
-	if (!needs_newer_fields(item))
-		count -= newer_fields[item->kind];
-	if (item->kind == REPORT_BACKLOG && item->backlog.delay.kind == DELAY_NONE)
-		count -= latest_fields[item->kind];
-	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
-		(item->kind == REPORT_GATE && (item->gate.level | item->gate.open_level) == 0) ||
-		(item->kind == REPORT_ABSENT && item->absent.cause == ABSENCE_UNEXPLAINED) ||
-		(item->kind == REPORT_HOLDER && !needs_newer_fields(item) &&
-			(item->backlog.groups.lost | item->backlog.groups.failed | item->backlog.groups.blocked) == 0) ||
-		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && !needs_newer_fields(item)) ||
-		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
-		count -= optional_fields[item->kind];
-	return count;
+	while (zeros < all && is_zero(&layouts[item->kind][all - 1 - zeros], item))
+		zeros++;
+	for (size_t i = 0; i < OMISSIONS_MAX && omission[i] > 0 && omission[i] <= zeros; i++)
+		omitted = omission[i];
+	return all - omitted;
 }
 
 void report_put_item(struct buffer *out, const struct report_item *item)
@@ -442,31 +426,18 @@ static void get_field(struct cbor *in, const struct report_field *field, struct 
 	}
 }
 
-/* sent: the fields after the kind. Returns how many were read. The optional ones count only if all of them are present. */
+/* sent: the fields after the kind. Returns how many were read. */
 static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
 {
-	const struct report_field *field = layouts[item->kind];
-	size_t added = layout_size(item->kind), latest = added - added_fields[item->kind];
-	size_t newer = latest - latest_fields[item->kind];
-	size_t all = newer - newer_fields[item->kind], required = all - optional_fields[item->kind];
+	size_t all = layout_size(item->kind), count = all;
 
-	if (sent < required)
+	for (size_t i = 0; i < OMISSIONS_MAX && count > sent; i++)
+		count = all - omissions[item->kind][i];
+	if (count > sent)
 		cbor_fail(in);
-	for (size_t i = 0; i < required; i++)
-		get_field(in, &field[i], item);
-	bool has_optional = sent >= all && (item->kind != REPORT_NODE || cbor_peek(in) == CBOR_TEXT);
-	for (size_t i = required; i < all; i++)
-		if (has_optional)
-			get_field(in, &field[i], item);
-		else if (field[i].encoding == AS_FIGURE)
-			memcpy((char *)item + field[i].offset, &(uint64_t){UINT64_MAX}, sizeof(uint64_t));
-	if (newer == all || sent < newer)
-		return has_optional ? all : required;
-	size_t known = sent < latest ? newer : sent < added ? latest : added;
-
-	for (size_t i = all; i < known; i++)
-		get_field(in, &field[i], item);
-	return known;
+	for (size_t i = 0; i < count; i++)
+		get_field(in, &layouts[item->kind][i], item);
+	return count;
 }
 
 static bool has_valid_policy(const struct report_access *access)

@@ -41,8 +41,6 @@
  *      ACCOUNT     [28, pool, each enum memory_part]                         bytes; see base/memory_account.h
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
- *
- * Older versions end NODE before the version, GROUP before the health, TROUBLE before the code, and COUNTS after nine.
  */
 #ifndef NODE_REPORT_WIRE_H
 #define NODE_REPORT_WIRE_H
@@ -60,7 +58,7 @@
 /* The numbers of these enums are sent. A reader treats an unknown one like the first that means "other". */
 
 enum fault_code {
-	FAULT_UNCODED, /* of an older version; see fault.h */
+	FAULT_UNCODED, /* read as FAULT_OTHER */
 	FAULT_OTHER,
 	FAULT_NOT_SERVED,
 	FAULT_NO_TICKET, /* the store is not served, because this node's ticket fails */
@@ -177,7 +175,7 @@ struct report_node {
 	uint64_t messages;       /* discovery messages sent */
 	uint64_t news;           /* announcements received */
 	uint64_t refused;        /* invalid catalog entries */
-	struct bytes version;    /* empty: an older version */
+	struct bytes version;
 };
 
 struct report_group {
@@ -185,7 +183,7 @@ struct report_group {
 	struct group_status status;
 	uint64_t members, members_up;
 	uint64_t entries; /* items in the store; UINT64_MAX: unknown */
-	/* If status.health.is_estimate, the next six are not sent. UINT64_MAX: unknown, or the figure does not apply. */
+	/* In the next six, UINT64_MAX: unknown, or the figure does not apply. */
 	uint64_t disk_used, disk_free; /* bytes; see struct group_disk */
 	uint64_t jobs_ready, jobs_running, jobs_failed;
 	uint64_t locks_held;
@@ -289,7 +287,7 @@ struct report_account {
 struct report_gate {
 	struct id group;
 	uint64_t state; /* enum gate_state, of level 1 */
-	uint64_t level, open_level; /* see member/group_gate.h; omitted if they are 0, and by version 0.5 */
+	uint64_t level, open_level; /* see member/group_gate.h */
 };
 
 /* See ticket_policy_keys. */

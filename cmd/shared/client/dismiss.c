@@ -103,8 +103,7 @@ static void send_all(struct dismiss_run *run)
 
 static enum dismissal_outcome outcome_at(const struct dismiss_run *run, const struct dismissed *sent, size_t n)
 {
-	return dismissal_judge(survey_find(run->view.survey, &sent->nodes.id[n]),
-		catalog_skills(catalog_client_catalog(run->view.client), &sent->nodes.id[n]), &sent->dismissal);
+	return dismissal_judge(survey_find(run->view.survey, &sent->nodes.id[n]), &sent->dismissal);
 }
 
 /* Returns the number of receipts that it has requested. */
@@ -142,9 +141,8 @@ static int confirm(const struct dismiss_run *run, const struct dismissed *sent)
 		report("indeterminate", NULL, "a node has stopped answering, and may not have changed the %s", sent->text);
 		return EXIT_DEADLINE;
 	}
-	if (worst > DISMISSAL_UNKNOWN) {
-		report("not-allowed", NULL, "the %s is unchanged: %s", sent->text,
-			worst == DISMISSAL_REFUSED ? "this host lacks the permission" : "its node runs an older version");
+	if (worst == DISMISSAL_REFUSED) {
+		report("not-allowed", NULL, "the %s is unchanged: this host lacks the permission", sent->text);
 		return EXIT_REFUSED;
 	}
 	if (worst == DISMISSAL_UNSTORED)

@@ -40,12 +40,12 @@ void view_ask_all(struct network_view *view, msec timeout)
 	view_ask(view, timeout);
 }
 
-/* The member may be cut off from the others, or run a version that does not notice every fault. */
+/* The member may be cut off from the others. */
 static bool is_in_doubt(const struct overview_store *store)
 {
 	struct report_group group;
 
-	return !overview_freshest(store, &group) || group.status.health.level == HEALTH_DOWN || group.status.health.is_estimate;
+	return !overview_freshest(store, &group) || group.status.health.level == HEALTH_DOWN;
 }
 
 void view_ask_stores(struct network_view *view)

@@ -443,7 +443,6 @@ static void check_tickets(struct participant *participant)
 	admission_words(own, options->policy, "this node's", words);
 	report("ticket-refused", NULL, "%s '%s' is not served until this node has a valid ticket (--ticket): %s", options->kind,
 		options->name, words);
-	/* Version 0.4 recognises this text. */
 	snprintf(fault, sizeof fault, "%s '%s' is not served: this node's ticket %s", options->kind, options->name,
 		jwt_fault_text(own->fault));
 	set_ticket_fault(participant, fault);

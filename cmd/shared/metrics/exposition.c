@@ -186,7 +186,7 @@ static struct exposed exposed_group(const struct report_group *group)
 		.quota = UINT64_MAX,
 		.online = status->online,
 		.leads = status->role == RAFT_IS_LEADER,
-		.disk_fault = status->health.is_estimate ? UINT64_MAX : condition_is_disk_fault(status->health.own),
+		.disk_fault = condition_is_disk_fault(status->health.own),
 		.survives = status->health.survives,
 		.voters = status->voters,
 		.voters_up = status->voters_up};
@@ -493,9 +493,6 @@ void exposition_print(struct exposition *exposition, const struct catalog *catal
 	print_version(exposition->version, out);
 	print_moves(card, out);
 	print_absent(&exposition->absent, out);
-	for (size_t i = 0; i < exposition->backlogs.count; i++)
-		backlogs_note_version(&exposition->backlogs.row[i],
-			catalog_skills(catalog, &exposition->backlogs.row[i].producer));
 	print_write_times(&exposition->backlogs, catalog, out);
 	backlogs_sum(&exposition->backlogs);
 	drop_repeated_labels(&exposition->backlogs);

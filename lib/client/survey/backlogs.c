@@ -145,12 +145,6 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 	(void)backlogs_append(backlogs, &row);
 }
 
-void backlogs_note_version(struct backlog_row *row, uint64_t skills)
-{
-	if ((skills & SKILL_POSTS) == 0)
-		row->lost = REPORT_UNKNOWN;
-}
-
 void backlogs_sort(struct backlogs *backlogs)
 {
 	if (backlogs->count == 0)

@@ -43,7 +43,6 @@ void backlogs_fini(struct backlogs *backlogs);       /* leaves it empty and vali
 struct backlog_row *backlogs_append(struct backlogs *backlogs, const struct backlog_row *row); /* returns the copy */
 /* Copies a BACKLOG or HOLDER item. A group's label that does not hash to its id is omitted, unless it is a collector's. */
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item);
-void backlogs_note_version(struct backlog_row *row, uint64_t skills); /* of its node; an older one counts no losses */
 bool backlogs_is_newer(const struct backlog_row *row, const struct backlog_row *other); /* two copies of one holder */
 bool backlogs_is_stalled(const struct backlog_row *row);
 bool backlogs_is_routine(const struct backlog_row *row); /* a follower that stopped cleanly, with nothing waiting or lost */

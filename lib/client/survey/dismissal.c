@@ -77,14 +77,11 @@ enum dismissal_choice dismissal_of_absent(const struct overview *overview, struc
 	return DISMISSAL_SEND;
 }
 
-enum dismissal_outcome dismissal_judge(const struct survey_report *report, uint64_t skills,
-	const struct report_dismissal *dismissal)
+enum dismissal_outcome dismissal_judge(const struct survey_report *report, const struct report_dismissal *dismissal)
 {
 	struct bytes items = report->items;
 	struct report_item item;
 
-	if ((skills & SKILL_POSTS) == 0)
-		return DISMISSAL_UNSUPPORTED;
 	if (!report_take_item(&items, &item) || item.kind != REPORT_RECEIPT)
 		return DISMISSAL_UNKNOWN;
 	if ((id_is_zero(&dismissal->group) ? item.receipt.refused_absences : item.receipt.refused_backlogs) > 0)

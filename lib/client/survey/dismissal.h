@@ -27,10 +27,9 @@ enum dismissal_choice dismissal_of_absent(const struct overview *overview, struc
 	const struct report_absent *item, struct report_dismissal *out);
 
 /* From best to worst. */
-enum dismissal_outcome { DISMISSAL_DONE, DISMISSAL_UNSTORED, DISMISSAL_UNKNOWN, DISMISSAL_UNSUPPORTED, DISMISSAL_REFUSED };
+enum dismissal_outcome { DISMISSAL_DONE, DISMISSAL_UNSTORED, DISMISSAL_UNKNOWN, DISMISSAL_REFUSED };
 
 /* report: was requested after the dismissal was sent. skills: of its node. */
-enum dismissal_outcome dismissal_judge(const struct survey_report *report, uint64_t skills,
-	const struct report_dismissal *dismissal);
+enum dismissal_outcome dismissal_judge(const struct survey_report *report, const struct report_dismissal *dismissal);
 
 #endif

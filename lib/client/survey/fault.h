@@ -1,5 +1,5 @@
 /*
- * fault.h - the code and the subject of a node's fault. Only the faults of older versions are recognised by their text.
+ * fault.h - the code and the subject of a node's fault.
  */
 #ifndef CLIENT_FAULT_H
 #define CLIENT_FAULT_H

@@ -239,7 +239,6 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 		add_seed(node, &item->seed);
 	} else if (item->kind == REPORT_BACKLOG || item->kind == REPORT_HOLDER) {
 		backlogs_add(&overview->backlogs, peer, &item->backlog);
-		backlogs_note_version(&overview->backlogs.row[overview->backlogs.count - 1], node->skills);
 	} else if (item->kind == REPORT_ACCESS) {
 		policy_census_add(&overview->census, peer, item);
 	} else if (item->kind == REPORT_MEMBER) {
@@ -293,7 +292,7 @@ bool overview_has_faulty_standby(const struct overview_store *store)
 	return false;
 }
 
-/* An older version does not report its voters, so each of its listed replicas may be one. */
+/* If the source names no voters, each listed replica may be one. */
 struct group_member *overview_members(const struct overview_store *store, size_t *count)
 {
 	const struct overview_replica *source = store->source;
@@ -326,7 +325,6 @@ bool overview_freshest(const struct overview_store *store, struct report_group *
 			continue;
 		is_found = true;
 		*out = replica->report;
-		health_limit(&out->status, store->listed_replicas);
 	}
 	return is_found;
 }

@@ -50,7 +50,7 @@ struct overview_replica {
 	bool is_storing; /* see struct group_role */
 	struct report_group report;
 	enum member_condition condition; /* of its own entry among the members, voter or not */
-	struct overview_voter *voter;   /* as this replica sees them; older versions report none */
+	struct overview_voter *voter;   /* as this replica sees them */
 	size_t voters, voter_capacity;
 	uint64_t key_count; /* of the issuer keys that it accepts; 0: not reported */
 	struct id key_digest;

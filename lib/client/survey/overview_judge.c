@@ -78,6 +78,8 @@ static const struct problem_kind isolated[] = {{"isolated", OVERVIEW_UNAVAILABLE
 	{"isolated", OVERVIEW_DEGRADED, ISOLATED_ADVICE}}; /* by whether a server is listed */
 static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRADED,
 	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " UPGRADE("Upgrade")};
+static const struct problem_kind obsolete = {"older-member", OVERVIEW_DEGRADED,
+	"upgrade it through 0.7, or stop all nodes once; " UPGRADE("Upgrade")};
 static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind duplicate = {"fault", OVERVIEW_DEGRADED,
@@ -100,7 +102,6 @@ static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTH
 static const struct problem_kind moving = {"moving", OVERVIEW_HEALTHY, "'mosaik catalog stores' lists them"};
 static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
 	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
-static const struct problem_kind older_host = {"older-host", OVERVIEW_HEALTHY, "upgrade it, or save backups on another host"};
 static const struct problem_kind upgrade_pending = {"upgrade-pending", OVERVIEW_HEALTHY,
 	"when you no longer need a downgrade, run 'mosaik node end-upgrade'; " UPGRADE("Upgrade")};
 static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
@@ -194,17 +195,6 @@ static bool is_impaired_voter(const struct overview_store *store, const struct i
 	return false;
 }
 
-/* Whether the replica is too old for features that the store's other replicas use. */
-static bool may_be_excluded(const struct overview_store *store, const struct overview_replica *replica)
-{
-	if (replica->report.status.health.is_estimate)
-		return !store->status.health.is_estimate;
-	if (store->source->gate.state == GATE_OPEN)
-		return upgrade_excludes(&store->source->gate, replica->node->skills);
-	return bytes_equal(overview_store_name(store).kind, bytes_of_text("pqueue")) &&
-		(store->source->node->skills & ~replica->node->skills & SKILL_JOB_STAMPS) != 0;
-}
-
 /* The problem `split` covers such a replica. */
 static bool is_in_other_history(const struct overview_store *store, const struct id *peer)
 {
@@ -235,7 +225,8 @@ static size_t find_impaired(struct judgement *judgement, const struct overview_s
 			node.condition = replica->report.status.health.own;
 		if (replica->has_report && !replica->report.status.online && !store->is_split &&
 			!is_impaired_voter(store, &node.peer))
-			impair(judgement, store, &node)->is_older |= may_be_excluded(store, replica);
+			impair(judgement, store, &node)->is_older |= upgrade_excludes(&store->source->gate,
+				replica->node->skills);
 	}
 	return named;
 }
@@ -254,8 +245,8 @@ static bool has_emptied_quorum(const struct overview_store *store)
 
 	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
 		standbys += replica->has_report && !overview_is_own_voter(replica);
-	return !store->status.health.is_estimate && store->source->node->answer != SURVEY_TRUNCATED &&
-		store->source->voters <= store->status.voters / 2u && store->source->voters + standbys >= store->status.voters;
+	return store->source->node->answer != SURVEY_TRUNCATED && store->source->voters <= store->status.voters / 2u &&
+		store->source->voters + standbys >= store->status.voters;
 }
 
 /* A rekey moves all stores of a host, also the lock group and empty stores, which have no fault of their own. */
@@ -456,23 +447,6 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 				overview_node_label(&store->source->node->peer, store->source->node->host, who));
 			return;
 		}
-	}
-}
-
-static void judge_older_hosts(struct overview *overview)
-{
-	bool has_stream = false;
-	char who[LABEL_SIZE];
-
-	for (size_t i = 0; i < overview->stores.count; i++)
-		has_stream |= is_stream(overview->stores.slot[i].value);
-	for (size_t i = 0; has_stream && i < overview->nodes.count; i++) {
-		const struct overview_node *node = overview->nodes.slot[i].value;
-
-		if ((node->skills & SKILL_REPLICATED) == 0)
-			overview_add_problem(overview, &older_host,
-				"%s runs an older version, whose backups omit replicated streams",
-				overview_node_label(&node->peer, node->host, who));
 	}
 }
 
@@ -684,7 +658,9 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 	char who[LABEL_SIZE];
 
 	overview_node_label(&node->peer, node->host, who);
-	if (node->answer == SURVEY_SILENT && node->fate != FATE_LEFT &&
+	if (skills_are_obsolete(node->skills) && node->answer == SURVEY_SILENT)
+		overview_add_problem(judgement->overview, &obsolete, "%s runs 0.6 or earlier, and is refused", who);
+	else if (node->answer == SURVEY_SILENT && node->fate != FATE_LEFT &&
 		(overview_is_server(node) || (node->skills & SKILL_DURABLE) != 0) && !impaired)
 		overview_add_problem(judgement->overview, &silent, "%s does not answer", who);
 	if (node->answer == SURVEY_TRUNCATED)
@@ -750,7 +726,6 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	overview_judge_absent(overview, &explained);
 	overview_judge_backlogs(overview);
 	judge_stream_names(overview);
-	judge_older_hosts(overview);
 	judge_upgrade(overview);
 	judge_moves(overview);
 	judge_keys(overview);

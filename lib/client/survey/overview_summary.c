@@ -82,7 +82,7 @@ static void limit_hearsay(struct overview_store *store)
 	struct health *health = &store->status.health;
 	size_t quorum = store->status.voters / 2u + 1, confirmed = 0;
 
-	store->is_hearsay = health->level != HEALTH_DOWN && !health->is_estimate && store->status.role != RAFT_IS_LEADER &&
+	store->is_hearsay = health->level != HEALTH_DOWN && store->status.role != RAFT_IS_LEADER &&
 		!overview_own_status(store, &store->status.leader);
 	if (!store->is_hearsay)
 		return;
@@ -213,8 +213,6 @@ void overview_summarise(struct overview_store *store)
 		store->lag = highest - lowest;
 	}
 	store->is_split |= store->status.frozen;
-	/* An older version counts a frozen voter as up for a minute. */
-	health_limit(&store->status, answers);
 	limit_hearsay(store);
 	if (store->source) {
 		limit_by_disks(store);

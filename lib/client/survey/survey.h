@@ -29,7 +29,7 @@ struct survey;
 struct survey *survey_new(struct node *node, uint64_t parts);
 void survey_free(struct survey *survey); /* closes the links */
 
-/* Queues a request, unless one is pending. Returns false if the catalog does not list the peer with SKILL_REPORTING. */
+/* Queues a request, unless one is pending. Returns false if the catalog does not list the peer as a node. */
 bool survey_want(struct survey *survey, const struct id *peer);
 /* The same for the replicas of a group, and for the other nodes with streams that have this host name. */
 void survey_want_replicas(struct survey *survey, const struct id *group);

@@ -60,14 +60,6 @@ struct health health_estimate(const struct group_status *status)
 	return health;
 }
 
-void health_limit(struct group_status *status, size_t voters_up_max)
-{
-	if (!status->health.is_estimate || status->voters_up <= voters_up_max)
-		return;
-	status->voters_up = (uint8_t)voters_up_max;
-	status->health = health_estimate(status);
-}
-
 /* A member that is cut off reports HEALTH_DOWN, which says nothing about the others. */
 bool health_is_fresher(const struct group_status *a, const struct group_status *b)
 {
@@ -77,8 +69,6 @@ bool health_is_fresher(const struct group_status *a, const struct group_status *
 		return a->voters > 0; /* an emptied member can learn the term before it has a configuration */
 	if (a->term != b->term)
 		return a->term > b->term;
-	if (a->health.is_estimate != b->health.is_estimate)
-		return b->health.is_estimate;
 	if ((a->role == RAFT_IS_LEADER) != (b->role == RAFT_IS_LEADER))
 		return a->role == RAFT_IS_LEADER;
 	return a->health.level != HEALTH_DOWN && b->health.level == HEALTH_DOWN;

@@ -47,15 +47,13 @@ struct health {
 	enum health_level level;
 	uint8_t survives;         /* how many more voters may stop, whichever they are, without stopping the group */
 	enum member_condition own;       /* of the member that reports */
-	bool is_estimate; /* derived from the counts of an older version, which include silent voters and full disks */
+	bool is_estimate; /* derived from the counts in a plain status, which include silent voters and full disks */
 };
 
 struct group_status;
 
 /* The health that follows from the counts in a status alone. */
 struct health health_estimate(const struct group_status *status);
-/* Lowers an estimate if fewer voters can be up than it counts, for example because the catalog lists fewer members. */
-void health_limit(struct group_status *status, size_t voters_up_max);
 /* Whether status `a` of a group should be reported rather than status `b` from another member. */
 bool health_is_fresher(const struct group_status *a, const struct group_status *b);
 

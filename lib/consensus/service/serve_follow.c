@@ -19,7 +19,7 @@
  * advanced. The first change that may concern it wakes it. So a write costs nothing for the watchers of other keys.
  *
  * A follow of a plain log with a filter that is not empty requests origins. Each record is then sent as a change, in the form of
- * log_origin_encode. Version 0.2 ignores the filter and sends plain records.
+ * log_origin_encode.
  */
 #include "consensus/service/groups_internal.h"
 

@@ -102,7 +102,7 @@ struct state_ops {
 	/* Takes a part of what the commands came to outside: see log_base.h. NULL: nothing of this state is outside. */
 	void (*fold)(void *self, struct bytes part);
 
-	/* Appends the form of a change for clients of version 0.4, or nothing if that is the same. May be NULL. */
+	/* Appends the form of a change for a FOLLOW that is not detailed, or nothing if that is the same. May be NULL. */
 	void (*older_change)(struct bytes change, struct buffer *out);
 
 	/* Appends an idempotent command that must be applied before the query is answered, or nothing. May be NULL. */

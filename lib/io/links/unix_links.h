@@ -3,7 +3,7 @@
  *
  * Most commands send one or two small requests to a local node. Over QUIC, most of their time would go to a TLS handshake that
  * adds no protection, because the kernel carries the data and reports the peer's uid. A client therefore tries the Unix socket
- * first. It falls back to QUIC (links.h) if the node is in another network namespace, runs an older version, belongs to another
+ * first. It falls back to QUIC (links.h) if the node is in another network namespace, belongs to another
  * user or does not reply promptly.
  *
  * To the node's state machines these are ordinary links, with the same messages, backpressure and close reasons. Each link has

@@ -7,7 +7,7 @@
  * network's id, and does not tell it. The node holds a lock on the file (flock) for as long as it lives. If somebody else
  * can lock a file, it is stale: its owner has died, and whoever finds it removes it. <base> is $MOSAIK_RUNTIME_DIR, else
  * /tmp/mosaik-<uid>, whatever the session: cron and a login shell meet there. It must be a directory that we own and that nobody
- * else may write to. Earlier releases used $XDG_RUNTIME_DIR/mosaik; their nodes are still found there.
+ * else may write to.
  */
 #ifndef RUNTIME_LOCAL_H
 #define RUNTIME_LOCAL_H

@@ -137,7 +137,6 @@ static void set_fault(struct node *node, const struct file *file, bool has_fault
 	char about[ENTRY_NAME_MAX], text[2 * ENTRY_NAME_MAX];
 
 	snprintf(about, sizeof about, "ticket-file %s", file->path);
-	/* Version 0.4 recognises this text. */
 	snprintf(text, sizeof text, "ticket file '%.150s' is invalid or unreadable, so the previous ticket stays in force",
 		file->path);
 	node_set_fault(node, about, (struct node_fault){FAULT_TICKET_FILE, .text = has_fault ? text : NULL});

@@ -69,7 +69,7 @@ bool lock_server_on_fact(struct lock_server *server, msec now, const struct grou
 bool lock_server_turn(struct lock_server *server, msec now, struct group *group);
 msec lock_server_deadline(const struct lock_server *server, const struct group *group);
 
-/* Begins a graceful stop. Returns true if the server leaves the group first: the owner then runs until GROUP_LEFT or leave_by. */
+/* Begins a graceful stop. Returns true if the server leaves the group first: then run it until GROUP_LEFT or leave_by. */
 bool lock_server_stop(struct lock_server *server, msec now, struct group *group);
 /* Leaves the group at an operator's request, even if permanent. The owner continues as after lock_server_stop. */
 void lock_server_retire(struct lock_server *server, msec now, struct group *group);

@@ -9,7 +9,8 @@
  *
  * A client may compress the batches of APPEND, APPEND_NUMBERED and RESTORE_PAGE. The replica that admits the command refuses
  * a bad frame with ERROR_MALFORMED. It then sets `is_verified`. An unverified one, as in the logs of 0.5, is STREAM_INVALID.
- * So is a compressed batch of which the stream has a part, because applying a command never decompresses. The client resends it plain.
+ * So is a compressed batch of which the stream has a part, because applying a command never decompresses.
+ * The client then resends it plain.
  */
 #ifndef REPLICATED_STREAM_COMMAND_H
 #define REPLICATED_STREAM_COMMAND_H

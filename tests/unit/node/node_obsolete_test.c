@@ -54,7 +54,10 @@ static void a_node_of_0_7_and_a_client_with_an_entry_are_admitted(void **state)
 
 static void no_group_bootstraps_until_the_refusals_have_ended(void **state)
 {
-	struct group_options options = {.terms.timing = raft_timing_lan, .state = log_state_new(), .incarnation = 1, .expect = 1};
+	struct group_options options = {.terms.timing = raft_timing_lan,
+		.state = log_state_new(),
+		.incarnation = 1,
+		.expect = 1};
 	struct world *world = world_new(1);
 	struct group *group = NULL;
 
@@ -63,7 +66,8 @@ static void no_group_bootstraps_until_the_refusals_have_ended(void **state)
 	struct node *node = world->node[0].node;
 
 	assert_true(refuses(node, world->now, OF_0_6));
-	assert_int_equal(node_group_join(node, world->now, &(struct node_group){.options = &options, .name = "log"}, &group), OK);
+	assert_int_equal(node_group_join(node, world->now, &(struct node_group){.options = &options, .name = "log"}, &group),
+		OK);
 	for (int round = 0; round < 3; round++) {
 		world_run(world, REFUSAL_COUNTS_FOR - 1000);
 		assert_false(is_online(group));

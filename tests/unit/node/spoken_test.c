@@ -390,10 +390,6 @@ static void say_reports(void)
 	const struct id group = named("group"), stream = named("stream"), peer = named("peer");
 	const struct bytes text = bytes_of_text("trouble");
 	const struct report_item items[] = {
-		{REPORT_NODE, .node = {.uptime = 1, .neighbours = 2, .peers = 3, .sent = 4, .received = 5, .messages = 6,
-			.news = 7, .refused = 8}},
-		{REPORT_GROUP, .group = {.id = group, .members = 9, .members_up = 10, .entries = 11,
-			.status.health.is_estimate = true}}, /* as older versions send it */
 		{REPORT_PRODUCER, .producer = {.stream = stream, .records = 12, .subscribers = 14, .waiting = 15}},
 		{REPORT_SUBSCRIBER, .subscriber = {.stream = stream, .peer = peer, .records = 12, .bytes = 13, .queued = 16,
 			.dropped = 17, .age = 1}},

@@ -73,27 +73,9 @@ static void summing_adds_counts_and_keeps_the_largest_age_and_membership(void **
 	backlogs_fini(&backlogs);
 }
 
-static void the_losses_of_an_older_version_are_unknown_and_hide_no_others(void **state)
-{
-	(void)state;
-	for (uint64_t lost = 0; lost < 2; lost++) {
-		struct backlogs backlogs = {.count = 0};
-
-		add(&backlogs, 1, "workers", "", 1);
-		add(&backlogs, 2, "workers", "", 1);
-		backlogs.row[1].lost = lost;
-		backlogs_note_version(&backlogs.row[0], SKILL_ACCOUNTING);
-		backlogs_note_version(&backlogs.row[1], SKILL_POSTS);
-		backlogs_sum(&backlogs);
-		assert_int_equal(backlogs.row[0].lost, lost > 0 ? lost : REPORT_UNKNOWN);
-		backlogs_fini(&backlogs);
-	}
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_losses_of_an_older_version_are_unknown_and_hide_no_others),
 		cmocka_unit_test(a_label_that_does_not_name_the_group_is_dropped),
 		cmocka_unit_test(sorting_shares_a_label_within_its_group_only),
 		cmocka_unit_test(summing_adds_counts_and_keeps_the_largest_age_and_membership),

@@ -2,6 +2,7 @@
  * overview_test.c - the problems and the verdict that follow from the cards and reports of a network.
  */
 #include "client/survey/overview.h"
+#include "core/wire/level.h"
 
 #include <string.h>
 
@@ -17,13 +18,14 @@ struct network {
 		bool is_silent, is_unlisted, is_truncated, serves_nothing;
 		enum member_condition condition;   /* as all hosts report it */
 		const char *fault;
-		enum fault_code code; /* FAULT_UNCODED: the host runs an older version */
+		enum fault_code code;
 		uint64_t expect, skills;
 		unsigned non_voters; /* a bit for each host that has no vote in this host's view */
 		const char *keys; /* one letter for each issuer key; NULL: none */
 		struct report_group report;   /* for both groups */
 	} host[HOSTS];
 	const char *listed; /* replaces CONF; may be NULL */
+	uint64_t open_level;
 	bool has_frozen_consumer;
 	char *required[2];
 	struct overview overview;
@@ -56,15 +58,22 @@ static struct network healthy(void)
 	return network;
 }
 
-static void set_voters_up(struct network *network, uint8_t up, bool is_older)
+static void set_voters_up(struct network *network, uint8_t up)
 {
 	for (unsigned n = 0; n < HOSTS; n++) {
 		struct group_status *status = &network->host[n].report.status;
 
 		status->voters_up = up;
 		status->health = health_estimate(status);
-		status->health.is_estimate = is_older;
 	}
+}
+
+/* The first or the second word of a fault that starts with KIND 'NAME'. */
+static struct bytes word_of(const char *fault, size_t n)
+{
+	const char *start = n == 0 ? fault : strchr(fault, '\'') + 1;
+
+	return bytes_of(start, strcspn(start, " '"));
 }
 
 static void add_card(struct network *network, unsigned n)
@@ -92,10 +101,14 @@ static void add_report(struct network *network, unsigned n)
 		overview_add_item(&network->overview, &from,
 			&(struct report_item){.kind = REPORT_TROUBLE,
 				.trouble = bytes_of_text(network->host[n].fault),
-				.fault_code = network->host[n].code});
+				.fault_code = network->host[n].code,
+				.fault_kind = word_of(network->host[n].fault, 0),
+				.fault_name = word_of(network->host[n].fault, 1)});
 	for (size_t i = 0; i < 2 && !network->host[n].serves_nothing; i++) {
 		report.id = fake_id(groups[i]);
 		overview_add_item(&network->overview, &from, &(struct report_item){.kind = REPORT_GROUP, .group = report});
+		overview_add_item(&network->overview, &from,
+			&(struct report_item){.kind = REPORT_GATE, .gate = {report.id, .open_level = network->open_level}});
 		overview_add_item(&network->overview, &from,
 			&(struct report_item){.kind = REPORT_EXPECT, .expect = {report.id, network->host[n].expect}});
 		if (network->host[n].keys)
@@ -104,7 +117,7 @@ static void add_report(struct network *network, unsigned n)
 					.keys = {.group = report.id,
 						.count = strlen(network->host[n].keys),
 						.digest = fake_id(network->host[n].keys)}});
-		for (unsigned m = 0; m < HOSTS && !report.status.health.is_estimate; m++)
+		for (unsigned m = 0; m < HOSTS; m++)
 			overview_add_item(&network->overview, &from,
 				&(struct report_item){.kind = REPORT_MEMBER,
 					.member = {.group = report.id,
@@ -172,7 +185,7 @@ static void a_dead_host_is_one_problem_and_keeps_its_name(void **state)
 	network.host[2].is_silent = true;
 	judge(&network, OVERVIEW_DEGRADED, "silent ");
 	network.host[2].condition = CONDITION_SILENT;
-	set_voters_up(&network, 2, false);
+	set_voters_up(&network, 2);
 	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
 	network.host[2].is_unlisted = true;
 	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
@@ -181,18 +194,15 @@ static void a_dead_host_is_one_problem_and_keeps_its_name(void **state)
 	overview_fini(&network.overview);
 }
 
-static void older_versions_cannot_count_frozen_voters(void **state)
+static void a_silent_daemon_of_0_6_is_reported_with_the_upgrade_path(void **state)
 {
 	struct network network = healthy();
 
 	(void)state;
-	set_voters_up(&network, 3, true);
-	judge(&network, OVERVIEW_HEALTHY, "");
-	network.host[2].is_silent = network.host[2].is_unlisted = true;
-	judge(&network, OVERVIEW_DEGRADED, "voter-down voter-down ");
-	assert_int_equal(conf_of(&network)->status.voters_up, 2);
-	network.host[1].is_silent = true;
-	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum silent ");
+	network.host[2].skills = SKILLS_OF_0_7 & ~SKILL_V0_7;
+	network.host[2].is_silent = true;
+	judge(&network, OVERVIEW_DEGRADED, "older-member ");
+	assert_non_null(strstr(network.overview.problem[0].advice, "through 0.7"));
 	overview_fini(&network.overview);
 }
 
@@ -204,7 +214,7 @@ static void a_store_without_a_leader_or_an_answer_is_unavailable(void **state)
 	network.host[0].is_silent = network.host[1].is_silent = true;
 	network.host[0].condition = network.host[1].condition = CONDITION_DOWN;
 	network.host[2].report.status.online = false;
-	set_voters_up(&network, 1, false);
+	set_voters_up(&network, 1);
 	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
 	assert_true(network.overview.locks == OVERVIEW_UNKNOWN);
 	network.host[2].is_silent = true;
@@ -221,11 +231,6 @@ static void an_isolated_replica_does_not_speak_for_the_store(void **state)
 	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
 	assert_mentions(&network, "web1 (");
 	assert_non_null(strstr(network.overview.problem[0].advice, "UDP port"));
-	network.host[1].report.status.health.is_estimate = true;
-	judge(&network, OVERVIEW_DEGRADED, "older-member ");
-	assert_mentions(&network, "web1 (");
-	set_voters_up(&network, 3, true);   /* among older replicas, the version cannot be the cause */
-	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
 	overview_fini(&network.overview);
 }
 
@@ -251,11 +256,13 @@ static void a_full_disk_is_one_problem_and_hides_no_other_fault(void **state)
 
 	(void)state;
 	network.host[1].fault = "map 'conf' cannot write: its disk is full";
+	network.host[1].code = FAULT_DISK;
 	judge(&network, OVERVIEW_DEGRADED, "fault ");
 	network.host[1].condition = CONDITION_DISK_FULL;
-	set_voters_up(&network, 2, false);
+	set_voters_up(&network, 2);
 	judge(&network, OVERVIEW_DEGRADED, "disk-full ");
 	network.host[1].fault = "set 'users' is not served: its data cannot be used";
+	network.host[1].code = FAULT_NOT_SERVED;
 	judge(&network, OVERVIEW_DEGRADED, "disk-full fault ");
 	overview_fini(&network.overview);
 }
@@ -322,24 +329,14 @@ static void a_running_node_that_cannot_open_a_store_is_not_to_be_removed(void **
 	struct network network = healthy();
 
 	(void)state;
-	set_voters_up(&network, 2, false);
+	set_voters_up(&network, 2);
 	network.host[2].serves_nothing = true;
 	network.host[2].condition = CONDITION_DOWN;
 	network.host[2].fault = "map 'conf' is not served: its data cannot be used";
+	network.host[2].code = FAULT_NOT_SERVED;
 	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
 	assert_non_null(strstr(network.overview.problem[0].text, "is running, but does not serve map 'conf'"));
 	assert_null(strstr(network.overview.problem[0].advice, "remove"));
-	struct report_item item = {.kind = REPORT_TROUBLE, .trouble = bytes_of_text(network.host[2].fault)};
-	struct fault fault = fault_read(&item);
-
-	assert_true(fault_is_unserved(&fault) && fault_is_about(&fault, bytes_of_text("map"), bytes_of_text("conf")));
-	item.fault_code = FAULT_OTHER; /* the text of a coded fault is not searched */
-	assert_int_equal(fault_read(&item).code, FAULT_OTHER);
-	item = (struct report_item){.kind = REPORT_TROUBLE,
-		.trouble = bytes_of_text("map 'conf' cannot write: its disk is full")};
-	assert_int_equal(fault_read(&item).code, FAULT_DISK);
-	item.trouble = bytes_of_text("map ' is not served: ");
-	assert_int_equal(fault_read(&item).name.size, 0);
 	overview_fini(&network.overview);
 }
 
@@ -348,13 +345,15 @@ static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void
 	struct network network = healthy();
 
 	(void)state;
-	set_voters_up(&network, 2, false);
+	set_voters_up(&network, 2);
 	network.host[2].condition = CONDITION_DOWN;
 	network.host[2].report.status.online = false;
 	network.host[2].fault = "map 'conf' is not served: this node's ticket has expired";
+	network.host[2].code = FAULT_NO_TICKET;
 	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
 	assert_string_equal(network.overview.problem[0].advice, "give that node a valid ticket");
 	network.host[2].fault = "map 'other' is not served: this node's ticket has expired";
+	network.host[2].code = FAULT_NO_TICKET;
 	judge(&network, OVERVIEW_DEGRADED, "partitioned fault ");
 	overview_fini(&network.overview);
 }
@@ -369,7 +368,7 @@ static void rekey_is_advised_for_every_store_of_a_host_with_data_of_another_secr
 	network.host[2].report.status.online = false;
 	network.host[2].fault = "map 'conf' has data of another network secret";
 	network.host[2].code = FAULT_OTHER_SECRET;
-	set_voters_up(&network, 1, false);
+	set_voters_up(&network, 1);
 	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down fault ");
 	for (size_t i = 0; i < 2; i++)
 		assert_non_null(strstr(network.overview.problem[i].advice, "rekey"));
@@ -387,6 +386,7 @@ static void without_a_leader_the_replica_with_a_ticket_is_believed(void **state)
 			network.host[n].report.status = (struct group_status){.voters = 3, .voters_up = n == valid};
 			network.host[n].report.status.term = n == valid ? 1 : 2;
 			network.host[n].fault = n == valid ? NULL : "map 'conf' is not served: this node's ticket has expired";
+			network.host[n].code = FAULT_NO_TICKET;
 			add_card(&network, n);
 			add_report(&network, n);
 		}
@@ -431,7 +431,7 @@ static void the_lock_group_has_its_own_recovery(void **state)
 			network.host[n].is_silent = true;
 			network.host[n].condition = CONDITION_DOWN;
 		}
-		set_voters_up(&network, voters > 0, false);
+		set_voters_up(&network, voters > 0);
 		judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
 		for (size_t i = 0; i < 2; i++)
 			assert_int_equal(strstr(network.overview.problem[i].text, "the lock group") != NULL,
@@ -497,19 +497,6 @@ static void stalled_disks_need_no_free_space(void **state)
 	lose_leader(&network, 1, CONDITION_DISK_STALLED);
 	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum disk-stalled disk-stalled ");
 	expect_advice(&network, "check the disks");
-}
-
-static void a_host_whose_backups_omit_streams_gets_a_note(void **state)
-{
-	struct network network = healthy();
-
-	(void)state;
-	network.listed = "stream orders";
-	network.host[0].skills = network.host[2].skills = SKILL_REPLICATED;
-	judge(&network, OVERVIEW_HEALTHY, "");
-	assert_int_equal(network.overview.notes, 1);
-	assert_non_null(strstr(network.overview.note[0].text, "web1"));
-	overview_fini(&network.overview);
 }
 
 static void voters_that_answer_are_partitioned_and_not_down(void **state)
@@ -705,16 +692,18 @@ static void too_few_voters_are_noted_and_too_few_replicas_degrade(void **state)
 	}
 }
 
-static void a_queue_replica_without_stamps_is_reported_as_older(void **state)
+static void a_replica_of_the_previous_version_is_older_only_behind_an_open_gate(void **state)
 {
 	struct network network = healthy();
 
 	(void)state;
-	network.host[0].skills = network.host[2].skills = SKILL_JOB_STAMPS;
+	network.host[1].skills = SKILLS_OF_0_7;
 	network.host[1].report.status = (struct group_status){0};
+	network.open_level = level_previous();
 	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
-	network.listed = "pqueue conf i64:str:str";
+	network.open_level = level_latest();
 	judge(&network, OVERVIEW_DEGRADED, "older-member ");
+	assert_mentions(&network, "web1 (");
 	overview_fini(&network.overview);
 }
 
@@ -722,10 +711,10 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_sole_voter_without_a_leader_has_no_network_fault),
-		cmocka_unit_test(a_queue_replica_without_stamps_is_reported_as_older),
+		cmocka_unit_test(a_replica_of_the_previous_version_is_older_only_behind_an_open_gate),
 		cmocka_unit_test(a_healthy_network_has_figures_and_no_problem),
 		cmocka_unit_test(a_dead_host_is_one_problem_and_keeps_its_name),
-		cmocka_unit_test(older_versions_cannot_count_frozen_voters),
+		cmocka_unit_test(a_silent_daemon_of_0_6_is_reported_with_the_upgrade_path),
 		cmocka_unit_test(a_store_without_a_leader_or_an_answer_is_unavailable),
 		cmocka_unit_test(an_isolated_replica_does_not_speak_for_the_store),
 		cmocka_unit_test(a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash),
@@ -746,7 +735,6 @@ int main(void)
 		cmocka_unit_test(a_voter_that_cannot_write_is_not_blamed_for_missing_lock_servers),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
 		cmocka_unit_test(stalled_disks_need_no_free_space),
-		cmocka_unit_test(a_host_whose_backups_omit_streams_gets_a_note),
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),
 		cmocka_unit_test(a_voter_that_has_passed_on_its_vote_does_not_count_as_up),
 		cmocka_unit_test(a_change_of_voters_that_one_replica_has_missed_is_no_network_fault),

@@ -287,21 +287,20 @@ static void a_status_without_voters_is_not_fresher_for_its_term(void **state)
 	assert_true(health_is_fresher(&intact, &emptied) && !health_is_fresher(&emptied, &intact));
 }
 
-static void the_counts_of_an_older_version_give_a_cautious_estimate(void **state)
+static void the_counts_of_a_plain_status_give_a_cautious_estimate(void **state)
 {
-	struct group_status old = {.online = true, .voters = 5, .voters_up = 5, .role = RAFT_IS_LEADER};
-	struct group_status current = {.online = true, .health.level = HEALTH_WEAK};
+	struct group_status plain = {.online = true, .voters = 5, .voters_up = 5, .role = RAFT_IS_LEADER};
 
 	(void)state;
-	old.health = health_estimate(&old);
-	assert_int_equal(old.health.survives, 2);
-	assert_true(health_is_fresher(&current, &old) && !health_is_fresher(&old, &current));
-	health_limit(&old, 4);
-	assert_true(old.health.level == HEALTH_WEAK && old.health.survives == 1);
-	old.joint = true;
-	assert_int_equal(health_estimate(&old).survives, 0);
-	health_limit(&old, 2);
-	assert_int_equal(old.health.level, HEALTH_DOWN);
+	plain.health = health_estimate(&plain);
+	assert_int_equal(plain.health.survives, 2);
+	plain.voters_up = 4;
+	plain.health = health_estimate(&plain);
+	assert_true(plain.health.level == HEALTH_WEAK && plain.health.survives == 1);
+	plain.joint = true;
+	assert_int_equal(health_estimate(&plain).survives, 0);
+	plain.voters_up = 2;
+	assert_int_equal(health_estimate(&plain).level, HEALTH_DOWN);
 }
 
 static void a_group_that_does_not_promote_its_standbys_is_weak(void **state)
@@ -464,7 +463,7 @@ int main(void)
 		cmocka_unit_test(a_dead_voter_keeps_its_host_name),
 		cmocka_unit_test(damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count),
 		cmocka_unit_test(a_status_without_voters_is_not_fresher_for_its_term),
-		cmocka_unit_test(the_counts_of_an_older_version_give_a_cautious_estimate),
+		cmocka_unit_test(the_counts_of_a_plain_status_give_a_cautious_estimate),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -251,7 +251,7 @@ static void skills_are_said_if_there_are_any(void **state)
 	struct buffer body = {0};
 
 	(void)state;
-	card.skills = SKILL_RESUMING | UINT64_C(1) << 63;      /* the second is of a newer release */
+	card.skills = SKILL_BIT(0) | UINT64_C(1) << 63;      /* the second is of a newer release */
 	skilled = entry_sign(&card, &pair, &fake_crypto);
 	assert_int_equal(entry_decode(blob_bytes(skilled->signed_bytes), &fake_crypto, &back), OK);
 	assert_true(card_equal(&back->card, &card) && !card_equal(&back->card, &plain->card));

@@ -24,6 +24,7 @@ struct consume_source {
 	bool has_producer;         /* a producer has accepted a subscription */
 	/* Where printed records are used up, unless an option confirms that; see mismatch_check_drain. */
 	enum { DRAINS_NOTHING, DRAINS_MEMORY, DRAINS_SPOOL, DRAINS_GROUP } drains;
+	bool is_spool;             /* a producer deletes the records that are acknowledged */
 	bool lacks_field;          /* the warning about a field of --where was printed */
 	bool has_ignored;          /* the warning about a producer beside a replicated stream was printed */
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */

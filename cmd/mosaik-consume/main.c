@@ -31,6 +31,7 @@
 #define ANSWER_WITHIN 3000         /* msec for the sources to confirm that they have no record */
 #define FIRST_IDLE_MIN 500         /* msec that even a shorter --idle allows for finding the producers */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */
+#define READER_POLL 5              /* msec; no event tells a writer that its pipe has become empty */
 
 static void on_output(void *self)
 {
@@ -241,11 +242,49 @@ static bool flush(struct consume *consume)
 	return true;
 }
 
+/*
+ * A byte stream is over for its reader where that says so: tar leaves at its end mark. Whether this was everything, only the
+ * end record tells. If more comes after all, it cannot be written, and that is the failure.
+ */
+static bool may_reader_leave(const struct consume *consume)
+{
+	enum framing framing = consume->framing;
+
+	return consume->settings.end && (framing == FRAMING_RAW || framing == FRAMING_WHOLE) && output_pending(consume->output) == 0 &&
+		!consume->worker.is_on;
+}
+
+static bool acknowledges_for_good(const struct consume *consume)
+{
+	bool is_final = consume->worker.is_on;
+
+	for (size_t i = 0; i < consume->source_count; i++)
+		is_final |= consume->source[i].is_spool;
+	return is_final && !consume->settings.peek;
+}
+
+/*
+ * The end of a stream, and the exit, acknowledge the bytes that are still in the pipe. If no second read can get those records,
+ * both wait until the reader has read them, because it may fail first. A signal or -W ends the wait.
+ */
+static bool awaits_reader(const struct consume *consume)
+{
+	return (consume->done || consume->readings.ended.count > 0) && !consume->runner && acknowledges_for_good(consume) &&
+		consume->session.died_of == 0 && !session_is_late(&consume->session, runtime_now(consume->session.runtime)) &&
+		output_unread(consume->output) > 0 &&
+		!(output_has_lost_reader(consume->output) && may_reader_leave(consume));
+}
+
 /* When everything is written: returns whether it is also where it stays, as far as anybody waits for that. */
 static bool settle(struct consume *consume)
 {
 	enum stdio_status status = STDIO_OK;
 
+	if (awaits_reader(consume)) {
+		if (output_has_lost_reader(consume->output))
+			lose_reader(consume);
+		return false;
+	}
 	if (is_used_up(consume))
 		status = readings_settle(&consume->readings, consume_node(consume), consume->output, consume->done);
 	if (status == STDIO_FAILED) {
@@ -723,6 +762,8 @@ static msec deadline(void *self)
 	if (consume->runner)
 		due = msec_min(due, msec_min(runner_deadline(consume->runner), consume->drain_until));
 	due = msec_min(due, msec_min(consume->progress.due, consume->acks.due));
+	if (consume->output && awaits_reader(consume))
+		due = msec_min(due, runtime_now(consume->session.runtime) + READER_POLL);
 	/* A deadline about which turn() would do nothing must be left out: the loop would run again and again without sleeping. */
 	if (consume->done)
 		return due;
@@ -741,18 +782,6 @@ static msec deadline(void *self)
 	if (!was_served(consume) || wait_ends_at(consume) > runtime_now(consume->session.runtime))
 		due = msec_min(due, wait_ends_at(consume));
 	return due;
-}
-
-/*
- * A byte stream is over for its reader where that says so: tar leaves at its end mark. Whether this was everything, only the
- * end record tells. If more comes after all, it cannot be written, and that is the failure.
- */
-static bool may_reader_leave(const struct consume *consume)
-{
-	enum framing framing = consume->framing;
-
-	return consume->settings.end && (framing == FRAMING_RAW || framing == FRAMING_WHOLE) && output_pending(consume->output) == 0 &&
-		!consume->worker.is_on;
 }
 
 static void on_signal(void *self, int number)

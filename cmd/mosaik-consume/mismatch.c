@@ -97,6 +97,7 @@ static void refuse_spool(struct consume *consume, const struct consume_source *s
 
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
+	source->is_spool |= fact->about.is_spool;
 	if (fact->about.is_spool && settings_spares_spool(&consume->settings))
 		refuse_spool(consume, source);
 	if (!source->has_producer && isatty(STDERR_FILENO))

@@ -153,3 +153,18 @@ both_are_read() { [ "$(mosaik-consume --from begin --to end --min-producers 2 s 
 	waiting '1 2 3'
 	waiting ''
 }
+
+@test "records that the reader of a pipe never reads stay in the spool" {
+	spool 3
+	mkfifo pipe
+	for options in '-c 3' '--ack --to end'; do
+		exec 8<>pipe
+		# shellcheck disable=SC2086 # several words
+		background mosaik-consume $options s >pipe 8>&-
+		eventually read -r -t 0 -u 8
+		exec 8>&-
+		status_of "$pid"
+		[ "$exit_status" = 141 ]
+	done
+	waiting '1 2 3'
+}

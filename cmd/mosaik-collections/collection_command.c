@@ -34,7 +34,7 @@ static const struct route {
 	[VERB_DO_RESOLVE] = {collection_resolve_run, false, false, true},
 	[VERB_DO_DECLARE_DEAD] = {collection_declare_dead_run, false, false, false},
 	[VERB_DO_DROP] = {collection_drop_run, false, false, true},
-	[VERB_DO_DUMP] = {collection_dump_run, true, false, true},
+	[VERB_DO_DUMP] = {collection_dump_run, false, false, true},
 	[VERB_DO_LOAD] = {collection_load_run, true, false, false},
 	[VERB_DO_WATCH] = {collection_watch_run, true, true, false},
 	[VERB_DO_WAIT] = {collection_wait_run, false, false, false},

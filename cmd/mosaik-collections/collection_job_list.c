@@ -13,6 +13,7 @@ struct job_list {
 	struct collection_pages pages;
 	struct verb_options options;
 	struct buffer output;
+	size_t split_keys; /* that were left out */
 };
 
 static void put_field(struct job_list *list, enum type type, struct bytes value, const char *separator)
@@ -29,7 +30,12 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	struct buffer *output = &list->output;
 
 	if (list->options.columns.count > 0) {
-		verb_show_entry(&(struct verb_call){.shape = &list->shape, .options = &list->options}, index, part, output);
+		const struct verb_call call = {.shape = &list->shape, .options = &list->options};
+
+		if (verb_splits_key(&call, part[PART_KEY]))
+			list->split_keys++;
+		else
+			verb_show_entry(&call, index, part, output);
 		return;
 	}
 	if (list->options.form == VERB_JSON) {
@@ -75,6 +81,10 @@ int collection_held_run(const struct collection_invocation *invocation)
 		verb_show_count(&(struct verb_call){.options = &list.options}, list.pages.index, &list.output);
 	if (status == EXIT_NO)
 		status = collection_check_torn(&list.shape, list.pages.first, list.pages.last);
+	if (status == EXIT_YES && list.split_keys > 0) {
+		report("refused", NULL, VERB_SPLIT_KEY);
+		status = EXIT_DATA;
+	}
 	status = collection_end(remote, &list.output, status);
 	pages_fini(&list.pages);
 	buffer_fini(&list.output);

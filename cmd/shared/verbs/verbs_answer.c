@@ -93,10 +93,15 @@ void verb_put_row(enum verb_form form, const struct columns *columns, const stru
 	}
 }
 
+static struct columns shown_columns(const struct verb_call *call, unsigned mask)
+{
+	return call->options->columns.count > 0 ? call->options->columns : default_columns(call, mask);
+}
+
 static void show(const struct verb_call *call, const struct shown *shown, struct buffer *out)
 {
 	struct buffer room[PARTS] = {{0}};
-	struct columns columns = call->options->columns.count > 0 ? call->options->columns : default_columns(call, shown->mask);
+	struct columns columns = shown_columns(call, shown->mask);
 	struct row_field field[VERB_COLUMNS] = {{0}};
 	uint8_t index[TYPE_NUMBER_SIZE], revision[TYPE_NUMBER_SIZE];
 
@@ -141,6 +146,22 @@ static unsigned stored_mask(enum collection_kind kind)
 	for (unsigned i = 0; i < PARTS; i++)
 		mask |= collection_has(kind, (enum part)i) ? MASK(i) : 0;
 	return mask;
+}
+
+/* A list of keys is the input of commands such as `del -`, which would read such a key as other keys. */
+static bool splits_key(const struct verb_call *call, unsigned mask, struct bytes key)
+{
+	struct columns columns = shown_columns(call, mask);
+	enum type type = call->shape->type[PART_KEY];
+
+	return call->options->form == VERB_TEXT && (mask & MASK(PART_KEY)) != 0 && columns.count == 1 && columns.one[0] == PART_KEY &&
+		(type == TYPE_BYTES || type == TYPE_STR) && key.size > 0 &&
+		(memchr(key.data, '\n', key.size) != NULL || key.data[key.size - 1] == '\r');
+}
+
+bool verb_splits_key(const struct verb_call *call, struct bytes key)
+{
+	return splits_key(call, stored_mask(call->shape->kind), key);
 }
 
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output)
@@ -199,7 +220,7 @@ static void show_ttl(const struct verb_call *call, uint64_t left, struct buffer 
 /* ---- entries ---- */
 
 struct page_printer {
-	const struct verb_call *call;
+	struct verb_call *call;
 	unsigned mask;
 	struct buffer *out;
 };
@@ -210,7 +231,10 @@ static void show_listed(void *self, uint64_t index, const struct bytes part[PART
 	struct shown shown = {.mask = printer->mask, .index = index, .revision = printer->call->pages.revision};
 
 	memcpy(shown.part, part, sizeof shown.part);
-	show(printer->call, &shown, printer->out);
+	if (splits_key(printer->call, printer->mask, part[PART_KEY]))
+		snprintf(printer->call->problem, sizeof printer->call->problem, VERB_SPLIT_KEY);
+	else
+		show(printer->call, &shown, printer->out);
 }
 
 /* Returns false if the answer is malformed. `values` also receives the keys, to resume after the last one. */
@@ -367,5 +391,7 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 		is_shown = is_list ? show_page(call, answer, output) : result.values == PARTS && show_entry(call, &result, output);
 		break;
 	}
-	return is_shown && !result.left_out ? EXIT_YES : nonsense(call);
+	if (!is_shown || result.left_out)
+		return nonsense(call);
+	return call->problem[0] != '\0' ? EXIT_DATA : EXIT_YES;
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # ls and dump read one snapshot; dump and load carry TTLs and the state of jobs.
+# shellcheck disable=SC2154 # the helpers set pid_a and stderr
 load ../helper
 load ../collections
 
@@ -113,4 +114,30 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	echo ls >&8
 	eventually grep -q 025000 out
 	mosaik-map ls m | cmp - out
+}
+
+@test "a dump fails if its only replica stops meanwhile" {
+	replicas map m a
+	seq -f $'%0100g\t0' 25000 | mosaik-map load m
+	dump() {
+		set -o pipefail
+		timeout "$(scaled 60)" mosaik-map dump m | meanwhile kill "$pid_a" >out
+	}
+	run ! dump
+	[[ $output == *'error['* ]]
+}
+
+@test "a list of only keys refuses a key that would be read as two" {
+	replicas map m a
+	replicas pqueue q b
+	mosaik-map put m $'tmp/x\nadmin' junk
+	mosaik-map put m admin precious
+	run -65 --separate-stderr mosaik-map keys m --prefix tmp/
+	[[ -z $output && $stderr == *'-0 or -j'* ]]
+	mosaik-map ls m
+	mosaik-map keys -0 m --prefix tmp/ | mosaik-map del -0 m -
+	[ "$(mosaik-map keys m)" = admin ]
+	mosaik-pqueue push q 1 $'a\nb' v
+	run ! mosaik-pqueue take q --attempts 1 -- false
+	run -65 mosaik-pqueue ls q --failed -o key
 }

@@ -142,7 +142,7 @@ static void a_word_is_read_as_intended_or_has_a_doubt(void **unused)
 		{"put a dir\\new", "dir\new", FIELD_ESCAPE, TYPE_STR, true},
 		{"put a \\\\host", "\\host", FIELD_ESCAPE, TYPE_STR, false},
 		{"put a dir\\\\new", "dir\\new", 0, TYPE_STR, false},
-		{"del a # old", "old", FIELD_SYNTAX, TYPE_STR, false},
+		{"put a #", "#", FIELD_SYNTAX, TYPE_STR, false},
 		{"del\ta\t", "", FIELD_PADDING | FIELD_EMPTY_KEY, TYPE_STR, false},
 		{"del\ta\t", "a", 0, TYPE_STR, true},
 		{"del\ta ", "a ", FIELD_BLANKS, TYPE_STR, false},

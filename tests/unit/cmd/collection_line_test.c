@@ -121,6 +121,7 @@ static void shell_quotes_and_options_of_other_verbs_are_refused(void **unused)
 	refuses_text(COLLECTION_VEC, "push a --max");
 	refuses_text(COLLECTION_MAP, "cas a --from 1 --to 2 --delete");
 	refuses_text(COLLECTION_MAP, "put a\tb");
+	refuses_text(COLLECTION_MAP, "del a # old");
 }
 
 static void a_word_is_read_as_intended_or_has_a_doubt(void **unused)

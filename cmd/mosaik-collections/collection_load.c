@@ -389,6 +389,8 @@ int collection_load_run(const struct collection_invocation *invocation)
 
 	if (invocation->count > 0)
 		usage_error("unexpected operand '%s': entries are read from stdin", invocation->operand[0]);
+	if (!loader.has_keys && settings->common.null)
+		usage_error("entries on stdin cannot end with NUL (-0); use the output of dump or 'ls -j'");
 	write_pipeline_init(&loader.pipeline, PIPELINE_CHAIN);
 	loader.encode = loader.has_keys ? verb_find(invocation->kind, invocation->verb)->part
 					: entry_encoders[invocation->kind];

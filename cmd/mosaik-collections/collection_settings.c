@@ -14,7 +14,7 @@ static const struct option_row rows[] = {
 		"read the store key from FILE (mosaik-key gen)"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "in-memory", OPTION_FLAG, FIELD(vote.in_memory, bool), NULL, "MOSAIK_IN_MEMORY",
-		"keep the store only in memory, unless --data is given"},
+		"keep the store only in memory; --data wins"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new store with N replicas"},
 	{0, "replicas", OPTION_POSITIVE, FIELD(placement.replicas, uint64_t), "N", NULL, "place 1, 3 or 5 replicas"},
 	{0, "on", OPTION_TEXT, FIELD(placement.tag, const char *), "TAG", NULL, "use only hosts with this tag"},

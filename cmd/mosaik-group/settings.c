@@ -13,7 +13,7 @@ static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the group key from FILE (mosaik-key gen)"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "in-memory", OPTION_FLAG, FIELD(vote.in_memory, bool), NULL, "MOSAIK_IN_MEMORY",
-		"keep the log only in memory, unless --data is given"},
+		"keep the log only in memory; --data wins"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new group with N members"},
 	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a stop (default with --data)"},
 	{0, "leave", OPTION_FLAG, FIELD(vote.leaves, bool), NULL, NULL, "give up the vote at a clean stop"},

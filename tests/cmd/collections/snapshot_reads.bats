@@ -141,3 +141,9 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	run ! mosaik-pqueue take q --attempts 1 -- false
 	run -65 mosaik-pqueue ls q --failed -o key
 }
+
+@test "load refuses -0, which would make one entry of a whole listing" {
+	replicas set s a
+	run -64 mosaik-set load -0 s < <(printf 'a\0b\0')
+	[ "$(mosaik-set len s)" = 0 ]
+}

@@ -34,8 +34,8 @@
 		"Make a store that serve lines run a placed one. No data is copied."}, .action = VERB_DO_ADOPT}, \
 	{{"serve", "STORE... | STORE -", "run a replica", \
 		"data in-memory lan expect keep-vote leave reader wan memory-limit quota" more, \
-		"Run a replica of each STORE until a signal arrives. It needs --data DIR or\n" \
-		"--in-memory. With -, also execute the verbs on stdin, one per line."}, .action = VERB_DO_SERVE}, \
+		"Run a replica of each STORE until a signal arrives. It needs --data DIR\n" \
+		"or --in-memory. With -, also execute the verbs on stdin, one per line."}, .action = VERB_DO_SERVE}, \
 	{{"resolve", "STORE --discard HISTORY", "end a split brain", "discard id", \
 		"End a split brain by discarding the history that --discard names."}, .action = VERB_DO_RESOLVE}, \
 	{{"recover", "STORE", "continue from one replica after quorum loss", "data lan from-survivors new-key" more, \

@@ -151,7 +151,7 @@ static void stream_commands_keep_their_level(void **unused)
 static void this_release_has_the_latest_level(void **unused)
 {
 	(void)unused;
-	assert_int_equal(strtoul(MOSAIK_VERSION + strlen("0."), NULL, 10), level_latest() + 4); /* 0.5 has level 1 */
+	assert_int_equal(strtoul(&MOSAIK_VERSION[strlen("0.")], NULL, 10), level_latest() + 4); /* 0.5 has level 1 */
 }
 
 static void published_levels_keep_their_bits(void **unused)

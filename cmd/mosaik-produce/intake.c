@@ -261,7 +261,7 @@ void intake_stop(struct record_intake *intake, msec now)
 	enum input_extent end = lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0 ? EXTENT_FILE_END : EXTENT_PIPE_END;
 	enum publisher_fed fed = publisher_judge_stop(settings->form, input_is_at_end(intake->input) ? end : EXTENT_OPEN);
 
-	intake->is_cut = fed == PUBLISHER_FED_CUT;
+	intake->is_cut = fed != PUBLISHER_FED_ALL;
 	if (intake->is_cut && settings->form == RECORD_FORM_RAW && intake->has_read && (settings->data || settings->replicated))
 		warn("the raw input is incomplete, and its stored part precedes any new input");
 	if (fed == PUBLISHER_FED_SOME)

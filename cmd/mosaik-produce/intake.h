@@ -18,7 +18,7 @@ struct record_intake {
 	bool has_ended;         /* at the end of the input, or after a stop */
 	bool is_readable;       /* false until the input is ready again */
 	bool has_read;
-	bool is_cut;            /* stopped before the end of a byte stream, which is incomplete without it */
+	bool is_cut;            /* stopped before the end of the input, so the stream is incomplete */
 	msec stop_by;           /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
 	bool is_routed;         /* the input is `queue` instead of stdin */
 	struct buffer queue;    /* records in FRAMING_U32, of which `queue_at` bytes were read */

@@ -168,3 +168,16 @@ both_are_read() { [ "$(mosaik-consume --from begin --to end --min-producers 2 s 
 	done
 	waiting '1 2 3'
 }
+
+@test "a producer that is stopped before the end of its input does not end the stream" {
+	mkfifo input
+	exec 8<>input
+	background mosaik-produce s <input 8>&- 2>producer.err
+	producer=$pid
+	background mosaik-consume -e s >out 2>consumer.err 8>&-
+	seq 3 >&8
+	eventually grep -x 3 out
+	kill "$producer"
+	status_of "$pid"
+	[ "$exit_status" = 74 ]
+}

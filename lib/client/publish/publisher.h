@@ -46,7 +46,7 @@ enum publisher_input {
 enum publisher_fed {
 	PUBLISHER_FED_SOME,
 	PUBLISHER_FED_ALL, /* every whole record is written, and no more follow */
-	PUBLISHER_FED_CUT /* the same, but a stop interrupted a byte stream, which is incomplete without its end */
+	PUBLISHER_FED_CUT /* the same, but a stop came before the end of the input, so the stream gets no end record */
 };
 
 enum input_extent { EXTENT_OPEN, EXTENT_PIPE_END, EXTENT_FILE_END };

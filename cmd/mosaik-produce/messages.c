@@ -108,7 +108,7 @@ static void warn_refusal(struct messages *messages, const struct streams_fact *f
 		snprintf(words, sizeof words, "--max-consumers and --max-waiting are both reached");
 	else
 		snprintf(words, sizeof words,
-			"--replies needs consumers with --reply, and a group's members need the same filter and --order-by");
+			"its filter or --order-by differs from its group's, or --replies needs consumers with --reply");
 	/* A refused consumer keeps retrying, so warn only once unless -v is given. */
 	if (messages->refused++ == 0 || messages->settings->common.verbose > 0)
 		warn("consumer %s is refused: %s (%" PRIu64 ")", peer, words, error_close_code(fact->reason));

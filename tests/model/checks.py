@@ -220,7 +220,8 @@ class Checker:
         warns = not path.reader.group or path.had("full")
         counted = count(ANY_COUNT if warns else LOST, path.runs)
         # Every run counts the failed records of earlier runs again.
-        counted += sum(max((count(KEPT, [run]) for run in path.runs if run.role is server), default=0) for server in path.servers)
+        counted += sum(max((count(KEPT, [run]) for run in path.runs if run.role is server), default=0)
+                       for server in path.servers)
         if len(missing) > counted and not (warns and (was_killed or any(server.quiet for server in path.servers))):
             self.violate(1, f"{path.name}: {names(missing)} are missing, and messages count {counted}")
         missing = [record for record in missing if not self.may_be_lost(path, record)]

@@ -338,7 +338,9 @@ static void report_timeout(const struct remote *remote)
 	if (remote->client.in_flight == 0 && remote->client.connections > 0)
 		report("deadline", NULL,
 			remote->client.writes ? "the command did not finish within the timeout; no write is pending"
-					      : "the condition was not met within the timeout");
+				: remote->client.state == MEMBER_CONNECTED
+				? "the condition was not met within the timeout"
+				: "the member was lost, and no other answered within the timeout");
 	else if (remote->client.in_flight == 0 && has_reached_member(&remote->client))
 		report("deadline", NULL, "%s '%s' had no confirmed leader within the timeout%s", remote->wanted.kind,
 			remote->wanted.name, remote->client.writes ? "; nothing was changed" : "");

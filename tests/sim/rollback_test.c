@@ -229,6 +229,8 @@ static void operate(struct trial *trial)
 
 /* ---- after the faults ---- */
 
+static const char journal_lags[] = "a journal does not end with the log";
+
 static const char *host_problem(const struct stream_host *host, const struct stream_host *leader)
 {
 	struct profile history[GROUP_HISTORIES_MAX];
@@ -247,7 +249,7 @@ static const char *host_problem(const struct stream_host *host, const struct str
 	const struct stream_extents *extents = &stream_state_summary(group_state(leader->group))->extents;
 
 	if (host->journal.status.synced != extents->next)
-		return "a journal does not end with the log";
+		return journal_lags;
 	for (uint64_t offset = extents->first; offset < extents->next; offset++) {
 		/* A rollback can remove a trim from the log after replicas have carried it out. */
 		if (host->journal.value[offset] == 0 && offset < host->world->trimmed)
@@ -282,7 +284,8 @@ static struct stream_host *settle(struct trial *trial)
 			problem = host_problem(&sim->host[i], leader);
 		if (!problem && trial->world.last_confirmed > writes)
 			return leader;
-		if (leader)
+		/* A journal may delay its flush for longer than one round, so it catches up only without further writes. */
+		if (leader && (problem != journal_lags || trial->world.last_confirmed <= writes))
 			rollback_write(&trial->world, leader);
 		if (!sim->failure)
 			operate(trial);

@@ -266,12 +266,16 @@ static void on_persist(struct stream_host *host, const struct persist *persist)
 	struct image image = stream_sim_image(host, &chunk);
 	struct entry_head committed = committed_head(&image);
 	bool has_snapshot = persist->has_meta && persist->meta.index > 0;
+	/* After a crash, a member drops the entries that its stored snapshot has already replaced. */
+	bool drops_leftover = !persist->has_meta && image.count > 0 &&
+		image.entry[image.count - 1].head.index < image.meta.index;
 
 	note_parents(world, &image, persist);
 	if (has_snapshot && contradicts(world, &persist->meta, &committed)) {
 		stream_sim_log(host, "installs a snapshot that contradicts its index", committed.index);
 		release_owed(host, &world->lagging);
-	} else if (!has_snapshot && persist->truncate_from > 0 && persist->truncate_from <= committed.index) {
+	} else if (!has_snapshot && !drops_leftover && persist->truncate_from > 0 &&
+		persist->truncate_from <= committed.index) {
 		check_erasure(host);
 	}
 	if (persist->truncate_from > 0)

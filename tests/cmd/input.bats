@@ -162,11 +162,11 @@ interrupted() {
 
 @test "a signal never makes a record of half a record, nor a whole of half a byte stream" {
 	interrupted lines 'rm /tmp/a\nrm /' 'rm /tmp/a'
-	[ "$exit_status $(cat told)" = "0 mosaik-produce: error[unfinished]: stopped inside a record: the part that was read is not sent, and the rest stays in the input" ]
+	[ "$exit_status $(cat told)" = "74 mosaik-produce: error[unfinished]: stopped inside a record: the part that was read is not sent, and the rest stays in the input" ]
 	interrupted u32 '\0\0\0\1a\0\0\0\5bc' a
-	[ "$exit_status" = 0 ]
+	[ "$exit_status" = 74 ]
 	interrupted null 'a\0' a
-	[ "$exit_status $(cat told)" = "0 " ]
+	[ "$exit_status $(cat told)" = "74 " ]
 	interrupted raw 'half of' 'half of'
 	[ "$exit_status" = 74 ]
 	grep -q "without an end" err

@@ -1,85 +1,152 @@
 # Prometheus alert rules for mosaik. Scrape the --metrics port of every daemon in a job named mosaik.
 # For each alert, 'mosaik status' names the cause and the remedy. mosaik-reference(7) describes the metrics.
+#
+# Only alerts about a host have the label instance. Those about a store or a backlog combine all daemons, so that each fires
+# once, and keeps its time when the leader changes. A rule that tests ALERTS is silent while a more specific alert fires.
 groups:
 - name: mosaik
   rules:
   - alert: MosaikNodeDown
     expr: up{job="mosaik"} == 0
     for: 1m
-  # A daemon, a store or a producer's spool has vanished. One daemon that has seen a goodbye or a dismissal ends the alert.
+    labels: {severity: warning}
+    annotations: {summary: "The daemon {{ $labels.instance }} does not answer."}
+  # One daemon that has seen a goodbye or a dismissal ends the alert.
   - alert: MosaikAbsent
     expr: min by (kind, name, id) (mosaik_absent) == 1
     for: 1m
-  - alert: MosaikStoreOffline
-    expr: mosaik_store_online == 0
-    for: 1m
+    labels: {severity: warning}
+    annotations: {summary: "The {{ $labels.kind }} {{ $labels.name }} has vanished or was replaced."}
   - alert: MosaikNoQuorum
-    expr: 2 * mosaik_store_voters_up <= mosaik_store_voters
+    expr: max by (kind, store) (2 * mosaik_store_voters_up - mosaik_store_voters) <= 0
     for: 1m
+    labels: {severity: critical}
+    annotations: {summary: "The {{ $labels.kind }} {{ $labels.store }} has no quorum, and refuses writes."}
+  - alert: MosaikStoreOffline
+    expr: >
+      max by (kind, store) (mosaik_store_online) == 0
+      unless on (kind, store) ALERTS{alertname="MosaikNoQuorum", alertstate="firing"}
+    for: 1m
+    labels: {severity: critical}
+    annotations: {summary: "The {{ $labels.kind }} {{ $labels.store }} has no leader."}
+  # One alert for all stores, because a dead host affects every store that it holds.
   - alert: MosaikVoterDown
-    expr: mosaik_store_voters_up < mosaik_store_voters
+    expr: >
+      count(
+        min by (kind, store) (mosaik_store_voters_up - mosaik_store_voters) < 0
+        unless on (kind, store) ALERTS{alertname="MosaikNoQuorum", alertstate="firing"}
+      )
     for: 5m
-  # The store survives no crash. Remove this rule if you run stores with one replica on purpose.
+    labels: {severity: warning}
+    annotations: {summary: "Stores with a voter that is down: {{ $value }}."}
+  # Remove this rule if you run stores with one replica on purpose.
   - alert: MosaikTooFewVoters
-    expr: mosaik_store_voters < 3
+    expr: count(max by (kind, store) (mosaik_store_voters) < 3)
     for: 5m
+    labels: {severity: warning}
+    annotations: {summary: "Stores with fewer than three voters, which survive no crash: {{ $value }}."}
   - alert: MosaikDiskLow
     expr: min by (instance) (mosaik_store_disk_free_bytes) < 1e9
     for: 5m
-  # At 100%, writes that add data are refused. The labels name the largest store of the daemon.
+    labels: {severity: warning}
+    annotations: {summary: "{{ $labels.instance }} has {{ $value | humanize }}B of free disk space."}
+  - alert: MosaikDiskFault
+    expr: max by (instance) (mosaik_store_disk_fault) == 1
+    labels: {severity: critical}
+    annotations: {summary: "The disk of {{ $labels.instance }} is full or stalled."}
+  # 'mosaik status' shows nothing until a write takes 6 seconds. Check the disk of that host, and what else uses it.
+  - alert: MosaikSlowSyncs
+    expr: >
+      max by (instance) (
+        rate(mosaik_sync_seconds_total[5m]) / rate(mosaik_syncs_total[5m]) > 0.25
+        or avg_over_time(mosaik_spool_write_seconds[5m]) > 0.5
+      )
+    for: 10m
+    labels: {severity: warning}
+    annotations: {summary: "Writes to the disk of {{ $labels.instance }} take {{ $value | humanizeDuration }}."}
+  # At 100% of a budget or a quota, writes that add data are refused.
   - alert: MosaikMemoryLow
     expr: >
       topk by (instance) (1, mosaik_store_memory_bytes)
       and on (instance) mosaik_memory_used_bytes > 0.8 * mosaik_memory_budget_bytes
+    labels: {severity: warning}
+    annotations: {summary: "{{ $labels.instance }} uses over 80% of its memory budget, most for {{ $labels.store }}."}
   - alert: MosaikQuotaLow
-    expr: mosaik_store_memory_bytes > 0.8 * mosaik_store_quota_bytes
-  - alert: MosaikDiskFault
-    expr: mosaik_store_disk_fault == 1
-  # 'mosaik status' shows nothing until a write takes 6 seconds. Check the disk of that host, and what else uses it.
-  - alert: MosaikSlowSyncs
-    expr: >
-      rate(mosaik_sync_seconds_total[5m]) / rate(mosaik_syncs_total[5m]) > 0.25
-      or avg_over_time(mosaik_spool_write_seconds[5m]) > 0.5
-    for: 10m
-  # Any other fault of a daemon, such as a damaged store, an invalid configuration or a duplicate identity.
+    expr: max by (kind, store) (mosaik_store_memory_bytes / mosaik_store_quota_bytes) > 0.8
+    labels: {severity: warning}
+    annotations: {summary: "The {{ $labels.kind }} {{ $labels.store }} uses {{ $value | humanizePercentage }} of its quota."}
   - alert: MosaikFault
     expr: mosaik_troubles > 0
+    labels: {severity: warning}
+    annotations: {summary: "{{ $labels.instance }} reports a fault, such as a damaged store or an invalid configuration."}
   # The next five last until the records are retried or dismissed.
   - alert: MosaikRecordsLost
-    expr: mosaik_backlog_lost_records > 0
+    expr: max by (stream, group, kind, id) (last_over_time(mosaik_backlog_lost_records[1m])) > 0
+    labels: {severity: critical}
+    annotations: {summary: "Records of {{ $labels.stream }} {{ $labels.group }} were deleted unfinished: {{ $value }}."}
   - alert: MosaikDeadLetters
-    expr: mosaik_backlog_failed_records > 0
+    expr: max by (stream, group, kind, id) (last_over_time(mosaik_backlog_failed_records[1m])) > 0
+    labels: {severity: warning}
+    annotations: {summary: "Failed records of {{ $labels.stream }} {{ $labels.group }}: {{ $value }}."}
   - alert: MosaikKeysBlocked
-    expr: mosaik_backlog_blocked_keys > 0
+    expr: max by (stream, group, kind, id) (last_over_time(mosaik_backlog_blocked_keys[1m])) > 0
+    labels: {severity: warning}
+    annotations: {summary: "Keys of {{ $labels.stream }} {{ $labels.group }} that failed records block: {{ $value }}."}
   - alert: MosaikJobsLost
     expr: max by (store) (mosaik_store_jobs_lost) > 0
+    labels: {severity: critical}
+    annotations: {summary: "Jobs that the queue {{ $labels.store }} has evicted: {{ $value }}."}
   - alert: MosaikJobsFailed
     expr: max by (store) (mosaik_store_jobs_failed) > 0
+    labels: {severity: warning}
+    annotations: {summary: "Failed jobs in the queue {{ $labels.store }}: {{ $value }}."}
   # A spool cannot write or send, a followed file cannot be read, their publisher has vanished, or a group is paused.
   - alert: MosaikStalled
-    expr: mosaik_backlog_stalled == 1
+    expr: max by (stream, group, kind, id) (last_over_time(mosaik_backlog_stalled[1m])) == 1
     for: 1m
+    labels: {severity: critical}
+    annotations: {summary: "The records of {{ $labels.stream }} {{ $labels.group }} cannot move."}
   # For 'mosaik status', the remaining states are notes or figures, because they may be intended.
   - alert: MosaikNoFile
-    expr: mosaik_backlog_no_file == 1
+    expr: max by (stream, group, kind, id) (mosaik_backlog_no_file) == 1
     for: 10m
+    labels: {severity: warning}
+    annotations: {summary: "The follower {{ $labels.group }} of {{ $labels.stream }} finds no file."}
   - alert: MosaikNoSource
-    expr: mosaik_backlog_no_source == 1
+    expr: max by (stream, group, kind, id) (mosaik_backlog_no_source) == 1
     for: 10m
+    labels: {severity: warning}
+    annotations: {summary: "The collector {{ $labels.group }} of {{ $labels.stream }} finds no producer."}
   - alert: MosaikJobsWaiting
     expr: max by (store) (mosaik_store_jobs_ready) > 0 and max by (store) (mosaik_store_jobs_running) == 0
     for: 10m
+    labels: {severity: warning}
+    annotations: {summary: "No worker takes the jobs of the queue {{ $labels.store }}."}
+  - alert: MosaikJobsOld
+    expr: >
+      max by (store) (mosaik_store_jobs_oldest_age_seconds) > 600
+      unless on (store) ALERTS{alertname="MosaikJobsWaiting", alertstate="firing"}
+    for: 1m
+    labels: {severity: warning}
+    annotations: {summary: "A job of the queue {{ $labels.store }} has waited for {{ $value | humanizeDuration }}."}
   - alert: MosaikJobsRetrying
     expr: max by (store) (mosaik_store_jobs_retrying) > 0
     for: 10m
+    labels: {severity: warning}
+    annotations: {summary: "Jobs of the queue {{ $labels.store }} keep failing."}
   # A retained stream without a consumer group is an archive, so its unread records are normal.
-  - alert: MosaikBacklogGrowing
-    expr: >
-      delta(mosaik_backlog_records[10m]) > 0
-      and mosaik_backlog_oldest_age_seconds > 60
-      unless mosaik_backlog_archive == 1
-    for: 10m
   - alert: MosaikBacklogOld
     expr: >
-      mosaik_backlog_oldest_age_seconds > 600
-      unless mosaik_backlog_archive == 1
+      max by (stream, group, kind, id) (
+        last_over_time(mosaik_backlog_oldest_age_seconds[1m]) unless last_over_time(mosaik_backlog_archive[1m]) == 1
+      ) > 600
+    labels: {severity: warning}
+    annotations: {summary: "A record of {{ $labels.stream }} {{ $labels.group }} has waited for {{ $value | humanizeDuration }}."}
+  - alert: MosaikBacklogGrowing
+    expr: >
+      delta(max by (stream, group, kind, id) (mosaik_backlog_records unless mosaik_backlog_archive == 1)[10m:]) > 0
+      and max by (stream, group, kind, id) (last_over_time(mosaik_backlog_oldest_age_seconds[1m])) > 60
+      unless on (stream, group, kind, id) ALERTS{alertname="MosaikBacklogOld", alertstate="firing"}
+    for: 10m
+    labels: {severity: warning}
+    annotations: {summary: "The backlog of {{ $labels.stream }} {{ $labels.group }} grows."}

@@ -8,7 +8,7 @@ setup() {
 	cp "$BATS_TEST_DIRNAME/../../cmd/package/alerts.yml" rules.yml
 }
 
-# fires 'ALERT...' 'SERIES=VALUES'...: exactly these alerts fire after 30 minutes. There is one value for each minute.
+# fires 'ALERT...' 'SERIES=VALUES'...: exactly these alerts fire, once each, after 30 minutes. A value lasts a minute.
 fires() {
 	jq -n --arg alerts "$1" '{
 		rule_files: ["rules.yml"],
@@ -16,7 +16,7 @@ fires() {
 			interval: "1m",
 			input_series: [$ARGS.positional[] | capture("(?<series>.*)=(?<values>.*)")],
 			promql_expr_test: [{
-				expr: "group by (alertname) (ALERTS{alertstate=\"firing\"})",
+				expr: "count by (alertname) (ALERTS{alertstate=\"firing\"})",
 				eval_time: "30m",
 				exp_samples: [$alerts | split(" ")[] | {labels: "{alertname=\"Mosaik\(.)\"}", value: 1}]
 			}]
@@ -40,9 +40,36 @@ unread_series() {
 	fires NoSource mosaik_backlog_no_source=1+0x30
 	fires NodeDown 'up{job="mosaik"}=0+0x30'
 	fires VoterDown "$online" mosaik_store_voters=3+0x30 mosaik_store_voters_up=2+0x30
-	fires 'StoreOffline NoQuorum VoterDown' "${online/=1/=0}" mosaik_store_voters=3+0x30 mosaik_store_voters_up=1+0x30
+	fires StoreOffline "${online/=1/=0}"
+	fires NoQuorum mosaik_store_online=0+0x30 mosaik_store_voters=3+0x30 mosaik_store_voters_up=1+0x30
 	fires TooFewVoters "$online" mosaik_store_voters{,_up}=1+0x30
 	fires 'DiskLow DiskFault Fault JobsFailed' "$online" mosaik_{troubles,store_{disk_fault,disk_free_bytes,jobs_failed}}=1+0x30
+}
+
+@test "a dead host fires one alert for all of its stores" {
+	local series=() labels
+	for labels in '{instance="'{a,b}'",store="'{x,y,z}'"}'; do
+		series+=("mosaik_store_online$labels=1+0x30" "mosaik_store_voters$labels=3+0x30")
+		series+=("mosaik_store_voters_up$labels=2+0x30")
+	done
+	fires 'NodeDown VoterDown' 'up{job="mosaik",instance="c"}=0+0x30' "${series[@]}"
+}
+
+@test "a queue fires one alert, whether it has no worker or a hung one" {
+	local waiting=(mosaik_store_jobs_ready=49+0x30 mosaik_store_jobs_oldest_age_seconds=0+60x30)
+	fires JobsOld "${waiting[@]}" mosaik_store_jobs_running=1+0x30
+	fires JobsWaiting "${waiting[@]}" mosaik_store_jobs_running=0+0x30
+	fires '' "${waiting[0]}" mosaik_store_jobs_oldest_age_seconds=30+0x30 mosaik_store_jobs_running=1+0x30
+}
+
+@test "an election does not restart the time of a backlog's alert" {
+	fires BacklogGrowing 'mosaik_backlog_records{instance="a"}=0+9x25 stale' 'mosaik_backlog_records{instance="b"}=_x26 234+9x4' \
+		'mosaik_backlog_oldest_age_seconds{instance="'{'a"}=90+0x25 stale','b"}=_x26 90+0x4'}
+}
+
+@test "every rule has a severity and a summary" {
+	promtool check rules rules.yml
+	[ "$(grep -c 'severity: ' rules.yml) $(grep -c 'summary: ' rules.yml)" = "$(grep -c 'alert: ' rules.yml | sed 's/.*/& &/')" ]
 }
 
 @test "a memory budget and a quota fire their alerts above 80%" {
@@ -85,7 +112,7 @@ unread_series() {
 	status_of "$collector"
 	for stream in jobs logs; do
 		mapfile -t series < <(unread_series $stream)
-		fires 'BacklogGrowing BacklogOld' "$online" "${series[@]}"
+		fires BacklogOld "$online" "${series[@]}"
 	done
 }
 
@@ -109,5 +136,5 @@ unread_series() {
 	promtool check metrics <metrics
 	mapfile -t series < <(awk '/^mosaik_backlog_(records|oldest|failed)/ { print $1 "=" $2 "+60x30"; next }
 		/^mosaik_(backlog|troubles|store_(online|voters[{]|disk_fault))/ { print $1 "=" $2 "+0x30" }' metrics)
-	fires 'TooFewVoters BacklogGrowing BacklogOld DeadLetters Fault' "$online" "${series[@]}"
+	fires 'TooFewVoters BacklogOld DeadLetters Fault' "$online" "${series[@]}"
 }

@@ -1,8 +1,8 @@
 /*
  * document.c - see document.h.
  *
- * A text is read once, forward, and written at the same time. An object whose members are not in order yet is put into
- * order when its end is reached; its members wait on a stack, above those of the objects around it.
+ * A text is read once, forward, and written at the same time. The members of an object wait on a stack, above those of the
+ * objects around it, and are sorted at its end. A large object is moved into that order only at the end of the text.
  */
 #include "stores/values/document.h"
 
@@ -13,18 +13,20 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
+#include "stores/values/reordering.h"
 #include "stores/values/type.h"
 #include "core/wire/json_scan.h"
 
 #define DIGITS_MIN 15 /* of a number as people write it */
 #define DIGITS_MAX 17 /* tell every number from every other */
 #define NUMBER_SIZE 40u
+#define SMALL_OBJECT 1024 /* bytes; moving such an object at once saves the memory for its order */
 #define ENVELOPE_DEPTH 3 /* as in {"steps":[{"value":...}]} */
 
 struct document_member {
 	size_t name_at;    /* in `names` */
 	struct bytes name; /* decoded; valid while members are sorted */
-	size_t start, end; /* of "name":value in the output */
+	struct reordering_range range; /* of "name":value in the output */
 };
 
 struct reader {
@@ -35,6 +37,7 @@ struct reader {
 	struct buffer names;
 	struct document_member *member;
 	size_t members, members_room;
+	struct reordering order;
 	unsigned depth_left;
 	struct document_fault *fault;
 };
@@ -197,21 +200,14 @@ static int compare_members(const void *a, const void *b)
 	return bytes_compare(((const struct document_member *)a)->name, ((const struct document_member *)b)->name);
 }
 
-/* Writes the members anew, in their order now. `from`: where the first one was written. */
-static void rearrange(struct reader *reader, size_t first, size_t from)
+/* The members from `first` on have been sorted. start: where the first one was written. */
+static void rearrange(struct reader *reader, size_t first, struct reordering_mark start)
 {
-	struct buffer old = {0};
-
-	buffer_append(&old, bytes_of(reader->out->data + from, reader->out->size - from));
-	reader->out->size = from;
-	for (size_t i = first; i < reader->members; i++) {
-		const struct document_member *member = &reader->member[i];
-
-		if (i > first)
-			put(reader, ",");
-		buffer_append(reader->out, bytes_of(old.data + member->start - from, member->end - member->start));
-	}
-	buffer_fini(&old);
+	reordering_add_list(&reader->order, &(struct reordering_range){start, reordering_mark(&reader->order, reader->out)});
+	for (size_t i = first; i < reader->members; i++)
+		reordering_add_item(&reader->order, &reader->member[i].range);
+	if (reader->out->size - start.offset <= SMALL_OBJECT)
+		reordering_apply(&reader->order, start, reader->out);
 }
 
 /* Sorts the members from `first` on and takes them off the stack. */
@@ -229,7 +225,7 @@ static bool end_object(struct reader *reader, size_t first)
 		is_sorted = is_sorted && (i == first || compare_members(&member[-1], member) < 0);
 	}
 	if (!is_sorted) {
-		size_t from = reader->member[first].start;
+		struct reordering_mark from = reader->member[first].range.start;
 
 		qsort(reader->member + first, count, sizeof *reader->member, compare_members);
 		for (size_t i = first + 1; i < reader->members; i++)
@@ -247,7 +243,7 @@ static bool read_value(struct reader *reader);
 
 static bool read_member(struct reader *reader)
 {
-	struct document_member member = {.start = reader->out->size};
+	struct document_member member = {.range.start = reordering_mark(&reader->order, reader->out)};
 	size_t at = reader->members;
 
 	if (!json_take(&reader->scan, '"'))
@@ -261,7 +257,7 @@ static bool read_member(struct reader *reader)
 	reader->member[reader->members++] = member;
 	if (!read_value(reader))
 		return false;
-	reader->member[at].end = reader->out->size;
+	reader->member[at].range.end = reordering_mark(&reader->order, reader->out);
 	return true;
 }
 
@@ -354,8 +350,11 @@ static bool read_text(struct bytes text, enum document_numbers numbers, unsigned
 	json_skip_space(&reader.scan);
 	if (is_fine && reader.scan.at != reader.scan.end)
 		is_fine = fail(&reader, "unexpected text follows the JSON value");
-	if (!is_fine)
+	if (is_fine)
+		reordering_apply(&reader.order, (struct reordering_mark){.offset = before}, out);
+	else
 		out->size = before;
+	reordering_fini(&reader.order);
 	buffer_fini(&reader.names);
 	memory_free(reader.member);
 	return is_fine;

@@ -178,6 +178,59 @@ static void elements_come_one_after_the_other(void **state)
 	assert_false(document_element(&rest, &element));
 }
 
+/* Appends a value, once with its members in descending order and once sorted. */
+static void put_nested(unsigned depth, uint32_t *seed, struct buffer *given, struct buffer *sorted)
+{
+	struct buffer value[3][2] = {{{0}}};
+
+	*seed = *seed * 1103515245 + 12345;
+	if (depth == 0 || (*seed >> 16) % 8 == 0) {
+		size_t digits = 1 + (*seed >> 20) % 400;
+
+		memset(buffer_extend(given, digits), '1' + (int)(digits % 9), digits);
+		buffer_append(sorted, bytes_of(given->data + given->size - digits, digits));
+		return;
+	}
+	bool is_array = (*seed >> 16) % 8 == 1, keeps_order = (*seed >> 16) % 8 <= 2;
+
+	for (size_t i = 0; i < 3; i++) {
+		const char name[] = {'"', (char)('a' + i), '"', ':', '\0'};
+
+		buffer_append(&value[i][0], T(is_array ? "" : name));
+		buffer_append(&value[i][1], T(is_array ? "" : name));
+		put_nested(depth - 1, seed, &value[i][0], &value[i][1]);
+	}
+	for (size_t i = 0; i < 3; i++) {
+		buffer_append(given, T(i > 0 ? "," : is_array ? "[" : "{"));
+		buffer_append(sorted, T(i > 0 ? "," : is_array ? "[" : "{"));
+		buffer_append(given, buffer_bytes(&value[keeps_order ? i : 2 - i][0]));
+		buffer_append(sorted, buffer_bytes(&value[i][1]));
+	}
+	buffer_append(given, T(is_array ? "]" : "}"));
+	buffer_append(sorted, T(is_array ? "]" : "}"));
+	for (size_t i = 0; i < 6; i++)
+		buffer_fini(&value[i / 2][i % 2]);
+}
+
+static void nested_objects_of_any_size_are_sorted(void **state)
+{
+	(void)state;
+	for (uint32_t first = 0; first < 300; first++) {
+		struct buffer given = {0}, sorted = {0}, out = {0};
+		struct document_fault fault;
+		uint32_t seed = first;
+
+		buffer_append(&out, T("before"));
+		buffer_append(&sorted, T("before"));
+		put_nested(first % 6, &seed, &given, &sorted);
+		assert_true(document_read(buffer_bytes(&given), DOCUMENT_AS_GIVEN, &out, &fault));
+		assert_true(bytes_equal(buffer_bytes(&out), buffer_bytes(&sorted)));
+		buffer_fini(&given);
+		buffer_fini(&sorted);
+		buffer_fini(&out);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -187,6 +240,7 @@ int main(void)
 		cmocka_unit_test(strings_and_members_have_one_form),
 		cmocka_unit_test(what_is_no_json_is_refused_with_its_reason),
 		cmocka_unit_test(nesting_has_an_end),
+		cmocka_unit_test(nested_objects_of_any_size_are_sorted),
 		cmocka_unit_test(members_and_strings_are_found),
 		cmocka_unit_test(elements_come_one_after_the_other),
 	};

@@ -26,7 +26,7 @@ static void add_placed(void *self, const struct pool_record *record)
 
 bool absent_read_registry(const struct common *common, struct id_table *placed)
 {
-	if (placement_list(common, add_placed, &(struct registry_reading){common, placed}) == EXIT_YES)
+	if (placement_list(common, QUERY_STRONG, add_placed, &(struct registry_reading){common, placed}) == EXIT_YES)
 		return true;
 	report("not-saved", NULL,
 		"the backup may lack stores, because the pool's registry was not read; start the pool, or name the stores");

@@ -3,8 +3,9 @@
 #define BACKUP_MISSING_H
 
 #include "cmd/mosaik-backup/stores.h"
+#include "core/base/table.h"
 
-/* Prints an error for each store that it cannot create, and returns the exit status. */
-int missing_create(const struct backup_settings *settings, const struct backup_request *request);
+/* Adds the saved id of each new store to *created. Prints an error for each failure, and returns the exit status. */
+int missing_create(const struct backup_settings *settings, const struct backup_request *request, struct id_table *created);
 
 #endif

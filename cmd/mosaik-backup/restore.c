@@ -10,10 +10,14 @@
 #include "cmd/mosaik-backup/disks.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/missing.h"
+#include "cmd/mosaik-backup/saved_settings.h"
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/streams.h"
 #include "cmd/mosaik-backup/subcommands.h"
+#include "cmd/shared/client/remote_settings.h"
 #include "cmd/shared/options/exit.h"
+#include "consensus/state/store_limits.h"
+#include "core/wire/advice.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "io/keys/key.h"
 
@@ -24,6 +28,8 @@ struct job {
 	const struct backup_settings *settings;
 	struct backup_request request;
 	struct listed_stores listed;
+	struct id_table created; /* the saved ids of the stores that --create has made */
+	int settings_status; /* EXIT_DEADLINE: one of those may lack its saved settings */
 	uint64_t unmeasured; /* see disks_have_room */
 	bool has_full_disk;    /* on a replica of one of the stores */
 };
@@ -138,8 +144,11 @@ static int report_mismatch(enum backup_match match, const struct backup_store *s
 
 /* ---- one store ---- */
 
-static int report_refusal(const struct backup_restore *restore, const char *kind, const char *name)
+static int report_refusal(const struct remote *remote, const struct backup_restore *restore, const char *kind, const char *name)
 {
+	const struct store_settings lifted = {.named = SETTING_BIT(SETTING_CAPACITY)};
+	char advice[ADVICE_SIZE];
+
 	switch ((int)restore->verdict) {
 	case STAGING_JOBS_RUNNING:
 		report("jobs-running",
@@ -155,8 +164,8 @@ static int report_refusal(const struct backup_restore *restore, const char *kind
 		report("set-before", NULL, "%s '%s' is set, and the backup differs", kind, name);
 		return EXIT_DATA;
 	case STAGING_OVER_CAPACITY:
-		report("full", NULL, "the saved jobs exceed the capacity of %s '%s', which is %" PRIu64 "", kind, name,
-			restore->count);
+		report("full", NULL, "the saved jobs exceed the capacity of %s '%s', which is %" PRIu64 "; to lift it, run %s",
+			kind, name, restore->count, remote_settings_advise(remote, &lifted, advice));
 		return EXIT_DATA;
 	default:
 		report("malformed", NULL, "%s '%s' rejected the saved content", kind, name);
@@ -228,18 +237,34 @@ static void warn_of_lower_version(const struct backup_store *saved, uint64_t ver
 			collection_kind_name(saved->shape.kind), saved->name, saved->version, version);
 }
 
+/* It never advises clearing the store, because the saved content alone may exceed the limit. */
+static void report_no_room(struct remote *remote, const char *kind, const char *name)
+{
+	const struct store_settings lifted = {.named = SETTING_BIT(SETTING_QUOTA)};
+	char advice[ADVICE_SIZE];
+	struct store_info info;
+
+	report("no-capacity", NULL,
+		"%s '%s' would exceed its quota or the memory budget of a replica, where both the old and the saved "
+		"content count; raise that limit",
+		kind, name);
+	if (remote_settings_query(remote, QUERY_LOCAL, &info) != OK)
+		return;
+	if (store_limits_replica_binds(&info))
+		inform("a replica is served with --quota; raise or remove that option, and restart the replica");
+	else if (info.settings.quota > 0)
+		inform("to lift its quota, run %s", remote_settings_advise(remote, &lifted, advice));
+}
+
 /* Returns the exit status of a restore that has had no effect. */
 static int report_unchanged(struct remote *remote, const struct backup_restore *restore, const struct backup_store *saved)
 {
 	const char *kind = collection_kind_name(saved->shape.kind);
 
 	if (restore->error == OK)
-		return report_refusal(restore, kind, saved->name);
+		return report_refusal(remote, restore, kind, saved->name);
 	if (restore->error == ERROR_NO_CAPACITY) {
-		report("no-capacity", NULL,
-			"%s '%s' would exceed its quota or the memory budget of a replica, where both the old and the saved "
-			"content count; raise --quota or the memory limit, or clear the store first",
-			kind, saved->name);
+		report_no_room(remote, kind, saved->name);
 		return EXIT_TEMPORARY;
 	}
 	/* Only the fate of a part is unknown, which does not matter. */
@@ -320,6 +345,27 @@ static int replace_content(struct job *job, const struct backup_store *saved, co
 	return status;
 }
 
+/* An unknown outcome outranks every other failure, because those mean that a store is unchanged. */
+static int worse(int a, int b)
+{
+	return a == EXIT_DEADLINE || b == EXIT_DEADLINE ? EXIT_DEADLINE : stores_worse(a, b);
+}
+
+/* Returns the exit status. A store that --create has made gets its saved settings even if its content fails. */
+static int fill_target(struct job *job, const struct backup_store *saved, const struct backup_target *target)
+{
+	bool is_new = id_table_get(&job->created, &saved->id) != NULL;
+	int status = is_new ? saved_settings_lift(job->settings, saved, target) : EXIT_YES;
+
+	if (status == EXIT_YES)
+		status = replace_content(job, saved, target);
+	if (is_new && saved_settings_apply(job->settings, saved, target) != EXIT_YES)
+		job->settings_status = EXIT_DEADLINE;
+	else if (!is_new && job->settings->creates && status == EXIT_YES)
+		saved_settings_compare(job->settings, saved, target);
+	return status;
+}
+
 /* Returns the exit status. */
 static int restore_store(struct job *job, const struct backup_store *original)
 {
@@ -334,7 +380,7 @@ static int restore_store(struct job *job, const struct backup_store *original)
 		return EXIT_YES;
 	snprintf(renamed.name, sizeof renamed.name, "%s", backup_target_name(&job->request, original));
 	if (match == MATCH_FOUND)
-		status = replace_content(job, saved, target);
+		status = fill_target(job, saved, target);
 	else
 		status = match == MATCH_UNSERVED ? report_unserved(job, saved) : report_mismatch(match, saved, target);
 	id_format_short(&saved->id, id);
@@ -342,12 +388,6 @@ static int restore_store(struct job *job, const struct backup_store *original)
 		report("not-restored", NULL, "%s '%s' is unchanged; its saved id is %s", backup_kind_name(saved->shape.kind),
 			renamed.name, id);
 	return status;
-}
-
-/* An unknown outcome outranks every other failure, because those mean that a store is unchanged. */
-static int worse(int a, int b)
-{
-	return a == EXIT_DEADLINE || b == EXIT_DEADLINE ? EXIT_DEADLINE : stores_worse(a, b);
 }
 
 int restore_run(const struct backup_settings *settings, const char *path, const struct texts *names)
@@ -379,10 +419,12 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 	backup_input_open(path, &input);
 	check_names(&job.request, path);
 	if (settings->creates)
-		status = missing_create(settings, &job.request);
+		status = missing_create(settings, &job.request, &job.created);
 	find_targets(&job, path);
 	for (size_t i = 0; i < input.backup.count; i++)
 		status = worse(status, restore_store(&job, &input.backup.store[i]));
+	status = worse(status, job.settings_status);
+	id_table_fini(&job.created);
 	memory_free(keys);
 	memory_free(job.listed.store);
 	backup_input_close(&input);

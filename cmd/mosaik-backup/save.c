@@ -13,6 +13,7 @@
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/group_name.h"
+#include "consensus/state/settings_wire.h"
 
 #define STALL_MAX 30000   /* msec to wait for one answer, without -W */
 #define NOT_TRIED (-1)    /* in place of an exit status */
@@ -85,6 +86,29 @@ static int check_histories(struct saver *saver, struct remote *remote, const str
 	return EXIT_YES;
 }
 
+/* Returns the exit status. A replica of 0.7 does not know the query, so the store is saved without settings. */
+static int read_settings(const struct saver *saver, struct remote *remote, struct backup_store *store)
+{
+	struct buffer query = {0};
+	struct client_fact answer;
+	struct store_info info;
+
+	settings_query_encode(&query);
+	const struct client_request request = {.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)};
+	enum error error = ask(saver, remote, &request, &answer);
+
+	buffer_fini(&query);
+	if ((error == OK || error == ERROR_MALFORMED) && !remote_member_has(remote, SKILL_V0_8))
+		return EXIT_YES;
+	if (error != OK)
+		return remote_outcome(remote, error);
+	if (store_info_decode(answer.bytes, &info) != OK ||
+		store_settings_invalid(&info.settings, backup_kind_name(store->shape.kind)) != 0)
+		return remote_malformed();
+	store->settings = info.settings;
+	return EXIT_YES;
+}
+
 /* Returns the exit status. */
 static int read_store(struct saver *saver, struct remote *remote, struct backup_save *save)
 {
@@ -133,6 +157,8 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 	for (size_t i = 0; i < keys->count; i++)
 		saver->is_key_used[i] |= keys->text[i] == link.wanted.key_path;
 	status = check_histories(saver, remote, &save.store);
+	if (status == EXIT_YES)
+		status = read_settings(saver, remote, &save.store);
 	if (status == EXIT_YES && store->shape.kind == BACKUP_STREAM)
 		status = streams_save(&saver->settings->common, remote, &save, saver->output, &saver->output_status);
 	else if (status == EXIT_YES)

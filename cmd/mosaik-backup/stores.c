@@ -16,6 +16,7 @@
 #include "cmd/shared/options/group_key.h"
 #include "cmd/shared/options/rules.h"
 #include "cmd/shared/values/values.h"
+#include "mesh/discovery/pool_note.h"
 #include "streams/replica/stream_state.h"
 
 #define SEARCH_INTERVAL 100   /* msec */
@@ -69,7 +70,8 @@ static struct listed_stores read_catalog(const struct catalog_client *client)
 			struct backup_target store = {.id = *group};
 			struct id key;
 
-			if (!read_store(card_name(card, group), &store))
+			/* The card of a host that has crashed still lists a store that was destroyed since. */
+			if (!read_store(card_name(card, group), &store) || pool_note_is_destroyed(catalog, group))
 				continue;
 			key = node_access(client->node) ? id_derive(group, bytes_of_text(card_name(card, group))) : *group;
 			if (id_table_get(&seen, &key))

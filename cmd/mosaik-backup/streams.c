@@ -6,6 +6,7 @@
 #include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/options/exit.h"
 #include "core/wire/level.h"
+#include "core/wire/advice.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
 #define RETRY_AFTER 200 /* msec */
@@ -120,9 +121,9 @@ static int report_failure(struct remote *remote, const char *name, enum stream_r
 	if (step == STREAM_RESTORE_NOT_EMPTY) {
 		report("not-empty", NULL,
 			"stream '%s' has had records or a part of another backup; only a new stream can be restored. "
-			"Serve another stream and restore with --into NAME. Or stop its publishers, remove its serve lines, "
-			"delete its records with 'mosaik-stream drop' on each host, and serve it again",
-			name);
+			"Restore into another with --into NAME --create. Or stop its publishers, delete it with %s, "
+			"and restore with --create; if it is not placed, see 'Delete a store' in mosaik-operations(7)",
+			name, ADVICE("mosaik stream destroy %s --force", name));
 		return EXIT_DATA;
 	}
 	if (reason == ERROR_NO_CAPACITY)

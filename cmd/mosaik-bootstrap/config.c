@@ -298,7 +298,8 @@ static void check_names(struct config_checker *checker, const struct common *com
 	/* options_parse checks these two wherever they come from. */
 	if (!checker->common && at_option(checker, "network", common->network_text) && checker->line > 0)
 		(void)options_id("network", common->network_text);
-	for (size_t i = 0; !checker->common && i < common->tags.count; i++)
+	/* It also refuses too many tags, whose lines would take quadratic time to find. */
+	for (size_t i = 0; !checker->common && common->tags.count < NODE_LISTED_MAX && i < common->tags.count; i++)
 		if (at_option(checker, "tag", common->tags.text[i]) && checker->line > 0)
 			(void)options_id("tag", common->tags.text[i]);
 	if (at_option(checker, "name", common->host_name))

@@ -244,14 +244,13 @@ static bool can_serve(void *self, struct buffer *reasons)
 		reason = drain_mode(bootstrap->drain) == DRAIN_COMPLETE ? "the node is drained\n" : "the node is being drained\n";
 	if (reason)
 		buffer_append(reasons, bytes_of_text(reason));
-	if (!reason && (reason = pool_service_obstacle(bootstrap->pool)) != NULL)
-		buffer_append(reasons, bytes_of_text(reason));
+	bool is_ready = !reason && pool_service_is_ready(bootstrap->pool, reasons);
 	const char *refusal = runtime_refusal(bootstrap->session.runtime);
 	if (refusal) {
 		buffer_append(reasons, bytes_of_text(refusal));
 		buffer_append(reasons, bytes_of_text("\n"));
 	}
-	return !reason && stores_can_serve(bootstrap->stores, reasons) && !refusal;
+	return is_ready && stores_can_serve(bootstrap->stores, reasons) && !refusal;
 }
 
 /* A failing lock server does not change the status, so that a load balancer keeps using a node whose stores work. */
@@ -329,7 +328,8 @@ static void share_home(const struct bootstrap_settings *settings)
 _Noreturn static void refuse_without_key(const char *path)
 {
 	if (errno == EWOULDBLOCK)
-		fail(EXIT_CONFIG, "in-use", NULL, "another node uses '%s' and the stores in its directory", path);
+		fail(EXIT_CONFIG, "in-use", NULL, "another node uses '%s' and the stores in its directory; "
+			"to change its options, restart it, or give this daemon its own --data", path);
 	fail(EXIT_IO, "storage", key_file_hints(errno), "cannot store a key in '%s', and --serve needs one: %s", path, strerror(errno));
 }
 

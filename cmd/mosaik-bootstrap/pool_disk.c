@@ -11,7 +11,9 @@
 #include "cmd/shared/host/data_drop.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
+#include "core/wire/placed_id.h"
 #include "disk/raftlog/store_directory.h"
+#include "disk/raftlog/store_survey.h"
 #include "io/os/directory.h"
 #include "io/os/directory_move.h"
 #include "io/os/file.h"
@@ -29,7 +31,9 @@ struct pool_disk_job {
 	char *data;
 	uint64_t generation;
 	struct id group;
+	struct id history; /* that is not set aside; zero: none */
 	struct buffer content;
+	char kept[STORE_PATH_MAX]; /* where it has set a directory aside; empty: it has not */
 	int error;
 };
 
@@ -150,7 +154,7 @@ static void run_remember(void *self)
 
 	if (pool_memory_decode(buffer_bytes(&job->content), &memory) == OK) {
 		erase_remnants(job->data, &memory.tombstones);
-		tombstones_fini(&memory.tombstones);
+		pool_memory_fini(&memory);
 	}
 	job->error = replace_file(job->data, MEMORY_FILE, buffer_bytes(&job->content));
 }
@@ -169,10 +173,45 @@ static void run_erase_all(void *self)
 	struct pool_disk_job *job = self;
 	struct tombstones own = {0};
 
-	(void)tombstones_add(&own, (struct tombstone){bytes_get_be64(job->group.byte), 0});
+	(void)tombstones_add(&own, (struct tombstone){.generation = placed_id_generation(&job->group)});
 	erase_remnants(job->data, &own);
 	tombstones_fini(&own);
 	run_erase_store(job);
+}
+
+static void run_set_aside(void *self)
+{
+	struct pool_disk_job *job = self;
+
+	if (!store_survey_may_have_history(job->data, &job->group)) {
+		run_erase_store(job);
+		return;
+	}
+	job->error = store_survey_keep_aside(job->data, &job->group, job->kept);
+	if (job->error != 0)
+		job->kept[0] = '\0';
+}
+
+static bool has_own_history(const struct pool_disk_job *job)
+{
+	struct store_summary summary;
+
+	return !id_is_zero(&job->history) && store_survey_summary(job->data, &job->group, &summary) &&
+		id_equal(&summary.lineage, &job->history);
+}
+
+/* The agent has a copy for every placement that can be read, so one that is found here is only damaged. */
+static void run_store_empty(void *self)
+{
+	struct pool_disk_job *job = self;
+	char path[PATH_MAX], name[ID_TEXT_SIZE];
+
+	id_format(&job->group, name);
+	if (snprintf(path, sizeof path, "%s/%s/" PLACEMENT_FILE, job->data, name) < (int)sizeof path &&
+		access(path, F_OK) != 0 && !has_own_history(job))
+		run_set_aside(job);
+	if (job->error == 0)
+		run_store(job);
 }
 
 /* ---- on the loop ---- */
@@ -181,6 +220,10 @@ static void end_job(void *self)
 {
 	struct pool_disk_job *job = self;
 
+	if (job->kept[0])
+		warn("a directory may have data that no store of the pool owns, so it was renamed to '%s'; "
+		     "see 'Kept copies' in mosaik-pool(7)",
+			job->kept);
 	if (job->disk) {
 		list_remove(&job->place);
 		job->disk->done(job->disk->self, job->generation, job->error);
@@ -217,9 +260,21 @@ void pool_disk_store(struct pool_disk *disk, const struct pool_placement *placem
 	submit(job, run_store);
 }
 
+void pool_disk_store_empty(struct pool_disk *disk, const struct pool_placement *placement)
+{
+	struct pool_disk_job *job = new_job(disk, &placement->record);
+
+	pool_placement_encode(placement, &job->content);
+	job->history = pool_trust_own_history(&placement->record, &disk->session->identity.public_key);
+	submit(job, run_store_empty);
+}
+
 void pool_disk_erase(struct pool_disk *disk, const struct pool_record *record, enum pool_erasure erasure)
 {
-	submit(new_job(disk, record), erasure == ERASE_MOVED ? run_erase_store : run_erase_all);
+	static thread_pool_step *const run[] =
+		{[ERASE_DESTROYED] = run_erase_all, [ERASE_MOVED] = run_erase_store, [ERASE_SET_ASIDE] = run_set_aside};
+
+	submit(new_job(disk, record), run[erasure]);
 }
 
 void pool_disk_remember(struct pool_disk *disk, const struct pool_memory *memory)

@@ -21,6 +21,7 @@ void pool_disk_read_copies(const struct pool_disk *disk, struct pool_agent *agen
 
 /* Each runs in a thread, and ends with `done`. */
 void pool_disk_store(struct pool_disk *disk, const struct pool_placement *placement);
+void pool_disk_store_empty(struct pool_disk *disk, const struct pool_placement *placement); /* see pool_driver_ops */
 void pool_disk_erase(struct pool_disk *disk, const struct pool_record *record,
 	enum pool_erasure erasure); /* with its archives and quarantined copies */
 void pool_disk_remember(struct pool_disk *disk, const struct pool_memory *memory);

@@ -17,10 +17,10 @@
 #include "node/node_access.h"
 #include "node/node_card.h"
 #include "node/node_memory.h"
+#include "stores/pool/pool_adoption.h"
+#include "stores/pool/pool_names.h"
+#include "stores/pool/pool_votes.h"
 
-/* In bytes, for one more store. */
-#define DISK_NEEDED (UINT64_C(64) << 20) /* includes the reserve of the streams */
-#define MEMORY_NEEDED (UINT64_C(8) << 20)
 #define STORES_MAX (NODE_LISTED_MAX - 16) /* leaves room for the lock group, and for creations that are under way */
 
 static struct node *node_of(const struct pool_network *network)
@@ -37,46 +37,46 @@ static void set_note(const struct pool_network *network, msec now, const char *s
 
 /* ---- this daemon ---- */
 
-static bool has_room(const struct pool_network *network, uint64_t free_disk)
+static size_t count_stores_left(const struct pool_network *network)
 {
 	const struct catalog *catalog = node_catalog(node_of(network));
 	const struct catalog_peer *own = catalog_find(catalog, &catalog->self);
+	size_t count = stores_count(network->options->stores);
 
-	return free_disk >= DISK_NEEDED && stores_count(network->options->stores) < STORES_MAX &&
-		!(own && own->entry->left_out & (1U << RANK_OF_STORE | 1U << RANK_OF_ORIGIN)) &&
-		participant_memory_room(network->options->session) >= MEMORY_NEEDED;
+	if (count >= STORES_MAX || (own && own->entry->left_out & (1U << RANK_OF_STORE | 1U << RANK_OF_ORIGIN)))
+		return 0;
+	return STORES_MAX - count;
 }
 
-bool pool_network_lacks_memory(const struct pool_network *network)
+struct pool_room pool_network_measure(const struct pool_network *network)
 {
 	const struct memory_totals memory = node_memory_totals(node_of(network));
+	struct pool_room room = {.disk_free = POOL_DISK_NEEDED,
+		.memory_used = memory.used,
+		.memory_budget = memory.budget,
+		.memory_spare = participant_memory_room(network->options->session),
+		.stores_left = count_stores_left(network)};
+	struct statvfs disk;
 
-	return memory.used > memory.budget - memory.budget / 10;
+	if (statvfs(network->options->data, &disk) == 0) {
+		room.disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
+		room.disk_size = (uint64_t)disk.f_blocks * disk.f_frsize;
+	}
+	return room;
 }
 
-static bool is_tight(const struct pool_network *network, const struct statvfs *disk)
-{
-	const struct memory_totals memory = node_memory_totals(node_of(network));
-
-	return disk->f_bavail < disk->f_blocks / 5 || memory.used > memory.budget - memory.budget / 5;
-}
-
-/* Each change sends the whole card to every node, so the free space changes only by a quarter or more. */
 void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing)
 {
+	const struct pool_room room = pool_network_measure(network);
 	struct pool_note *note = &network->note;
 	char text[POOL_NOTE_SIZE];
-	struct statvfs disk = {0};
-	uint64_t free_disk = statvfs(network->options->data, &disk) == 0 ? (uint64_t)disk.f_bavail * disk.f_frsize
-									 : DISK_NEEDED;
 
-	if (free_disk < note->free_disk - note->free_disk / 4 || free_disk > note->free_disk + note->free_disk / 4)
-		note->free_disk = free_disk;
-	if ((standing == STANDING_OPEN || standing == STANDING_TIGHT) && !has_room(network, free_disk))
-		standing = STANDING_FULL;
-	note->standing = standing == STANDING_OPEN && is_tight(network, &disk) ? STANDING_TIGHT : standing;
+	note->free_disk = pool_room_to_publish(note->free_disk, room.disk_free);
+	note->standing = pool_room_standing(&room, standing);
 	pool_note_format(note, text);
 	set_note(network, now, POOL_NOTE_SUBJECT, text);
+	pool_note_format_fields(note, text);
+	set_note(network, now, POOL_FIELDS_SUBJECT, text[0] ? text : NULL);
 }
 
 void pool_network_announce_gone(struct pool_network *network, const struct id *id)
@@ -95,35 +95,66 @@ static bool is_served(const struct catalog *catalog, const struct id *group)
 	return false;
 }
 
+static uint64_t listed_generation(const struct catalog *catalog, const struct id *group)
+{
+	CATALOG_EACH (peer, catalog) {
+		uint64_t generation = known_origin_of(&peer->entry->card, group).generation;
+
+		if (generation != 0)
+			return generation;
+	}
+	return 0;
+}
+
+static struct pool_sighting sighting_of(const struct id *group, const struct seen_store *store)
+{
+	return (struct pool_sighting){.group = *group,
+		.fate = known_stores_is_expected(store) ? SIGHTING_EXPECTED : SIGHTING_DISMISSED};
+}
+
 void pool_network_review_announced(struct pool_network *network, const struct tombstones *tombstones)
 {
+	const struct catalog *catalog = node_catalog(node_of(network));
 	const struct id_table *known = &node_known_stores(node_of(network))->stores;
 
 	for (size_t i = 0; i < known->count; i++) {
-		const struct id *id = &known->slot[i].key;
+		struct pool_sighting store = sighting_of(&known->slot[i].key, known->slot[i].value);
 
-		if (known_stores_is_expected(known->slot[i].value) && tombstones_have(tombstones, bytes_get_be64(id->byte)))
-			pool_note_add_destroyed(network->destroyed, id);
-		else if (pool_note_names_destroyed(network->destroyed, id) && is_served(node_catalog(node_of(network)), id))
-			pool_note_remove_destroyed(network->destroyed, id);
+		if (pool_note_names_destroyed(network->destroyed, &store.group)) {
+			store.generation = listed_generation(catalog, &store.group);
+			if (is_served(catalog, &store.group))
+				store.listing = LISTED_AS_SERVED;
+			else if (store.generation != 0)
+				store.listing = LISTED_AS_PLACED;
+		}
+		pool_names_review(&store, tombstones, network->destroyed);
 	}
+}
+
+static enum pool_voter voter_of(const struct pool_network *network, const struct group_member *member)
+{
+	if (member->up)
+		return member->preference == PREFER_RELUCTANT ? VOTER_IS_RELUCTANT : VOTER_IS_UP;
+	return pool_note_is_destroyed(node_catalog(node_of(network)), &member->member.peer) ? VOTER_IS_REPLACED : VOTER_IS_DOWN;
 }
 
 void pool_network_retire_replaced(struct pool_network *network, msec now, struct group *group)
 {
 	struct group_member member;
-	struct id replaced = {{0}};
-	size_t voters_up = 0;
+	struct pool_votes votes = {0};
 
 	for (size_t n = 0; group && group_member_at(group, n, &member); n++) {
-		voters_up += member.voter && member.up;
 		if (member.up)
 			pool_note_remove_destroyed(network->destroyed, &member.member.peer);
-		else if (member.voter && pool_note_is_destroyed(node_catalog(node_of(network)), &member.member.peer))
-			replaced = member.member.peer;
+		if (member.voter)
+			pool_votes_count(&votes, &member.member.peer, voter_of(network, &member));
+		else if (member.up && member.preference == PREFER_RELUCTANT && member.condition == CONDITION_OK)
+			pool_votes_count(&votes, &member.member.peer, VOTER_IS_RELUCTANT_STANDBY);
 	}
-	if (!id_is_zero(&replaced) && voters_up >= 3 && group_leads(group))
-		group_declare_dead(group, now, &replaced);
+	const struct id *replaced = pool_votes_to_retire(&votes);
+
+	if (replaced && group_leads(group))
+		group_declare_dead(group, now, replaced);
 }
 
 void pool_network_flush(struct pool_network *network, msec now)
@@ -136,24 +167,14 @@ void pool_network_flush(struct pool_network *network, msec now)
 
 /* ---- the other daemons ---- */
 
-static enum pool_obstacle obstacle_of(const struct pool_network *network, const struct card *card, const struct pool_note *note,
-	const struct pool_spec *spec, enum pool_purpose purpose)
+static bool may_serve(const struct pool_network *network, const struct id *peer, const struct pool_spec *spec)
 {
-	struct id tag;
-
-	if (note->standing == STANDING_DRAINED)
-		return OBSTACLE_DRAIN;
-	if (spec->tag[0] && (id_from_text(spec->tag, &tag) != OK || !id_set_has(&card->tags, &tag)))
-		return OBSTACLE_TAG;
-	if (spec->kind[0] &&
-		!node_member_may_serve(node_of(network), &network->registry, &card->peer,
-			&(struct access_target){spec->kind, spec->name}))
-		return OBSTACLE_PERMISSION;
-	return note->standing == STANDING_OPEN || (note->standing == STANDING_TIGHT && purpose != FOR_MOVE) ? OBSTACLE_NONE
-													    : OBSTACLE_ROOM;
+	return !spec->kind[0] ||
+		node_member_may_serve(node_of(network), &network->registry, peer,
+			&(struct access_target){spec->kind, spec->name});
 }
 
-static struct pool_candidate candidate_of(const struct pool_network *network, const struct group *registry,
+static struct pool_candidate candidate_of(struct pool_network *network, const struct group *registry,
 	const struct group_member *member, const struct pool_spec *spec, enum pool_purpose purpose)
 {
 	const struct catalog *catalog = node_catalog(node_of(network));
@@ -171,22 +192,17 @@ static struct pool_candidate candidate_of(const struct pool_network *network, co
 		return candidate;
 	snprintf(candidate.zone, sizeof candidate.zone, "%s", note.zone);
 	candidate.run = note.run;
+	candidate.reports = pool_bulletin_read(&network->bulletin, card);
+	candidate.requests_repair = note.requests_repair != 0;
 	candidate.free_disk = note.free_disk;
-	candidate.obstacle = obstacle_of(network, card, &note, spec, purpose);
-	if (candidate.obstacle == OBSTACLE_NONE && condition_is_disk_fault(member->condition))
-		candidate.obstacle = OBSTACLE_ROOM;
+	struct pool_daemon daemon = {note.standing, &card->tags, DAEMON_MAY_SERVE};
+
+	if (!may_serve(network, peer, spec))
+		daemon.ability = DAEMON_LACKS_PERMISSION;
+	else if (condition_is_disk_fault(member->condition))
+		daemon.ability = DAEMON_HAS_DISK_FAULT;
+	candidate.obstacle = pool_room_obstacle(&daemon, spec, purpose);
 	return candidate;
-}
-
-static uint64_t listed_generation(const struct catalog *catalog, const struct id *group)
-{
-	CATALOG_EACH (peer, catalog) {
-		uint64_t generation = known_origin_of(&peer->entry->card, group).generation;
-
-		if (generation != 0)
-			return generation;
-	}
-	return 0;
 }
 
 /* The table of known stores includes those of the catalog. */
@@ -196,16 +212,16 @@ static enum pool_name_use find_name_use(const struct pool_network *network, cons
 	const struct catalog *catalog = node_catalog(node_of(network));
 	const struct id_table *known = &node_known_stores(node_of(network))->stores;
 	enum pool_name_use use = NAME_IS_FREE;
-	const char *types;
 
-	for (size_t i = 0; i < known->count && use != NAME_IS_SERVED; i++) {
-		const struct seen_store *store = known->slot[i].value;
+	for (size_t i = 0; i < known->count; i++) {
+		const struct seen_store *seen = known->slot[i].value;
+		struct pool_sighting store = sighting_of(&known->slot[i].key, seen);
 
-		if (!known_stores_is_expected(store) || !group_name_matches(store->listed, spec->kind, spec->name, &types) ||
-			pool_note_names_destroyed(network->destroyed, &known->slot[i].key) ||
-			tombstones_have(&registry->tombstones, bytes_get_be64(known->slot[i].key.byte)))
+		if (!pool_names_match(seen->listed, spec))
 			continue;
-		use = listed_generation(catalog, &known->slot[i].key) == 0 ? NAME_IS_SERVED : NAME_IS_PLACED;
+		if (listed_generation(catalog, &store.group) != 0)
+			store.listing = LISTED_AS_PLACED;
+		use = pool_names_add_use(use, &store, network->destroyed, &registry->tombstones);
 	}
 	return use;
 }
@@ -232,21 +248,6 @@ void pool_network_look(struct pool_network *network, const struct group *registr
 		.wall = runtime_wall(network->options->session->runtime)};
 }
 
-static void add_host(struct pool_served *served, const struct id *peer, const char *name)
-{
-	for (size_t i = 0; i < served->hosts && i < POOL_HOSTS_MAX; i++)
-		if (id_equal(&served->host[i].peer, peer))
-			return;
-	if (served->hosts++ >= POOL_HOSTS_MAX)
-		return;
-	struct pool_host *host = &served->host[served->hosts - 1];
-
-	host->peer = *peer;
-	snprintf(host->name, sizeof host->name, "%s", name);
-	if (name[0] == '\0')
-		id_format_short(peer, host->name);
-}
-
 /* A group forgets a standby that is down, but that daemon returns with its serve line and its copy. */
 static void add_absent_hosts(const struct pool_network *network, const struct id *group, struct pool_served *served)
 {
@@ -258,7 +259,7 @@ static void add_absent_hosts(const struct pool_network *network, const struct id
 
 		if (daemon->kind == KNOWN_DAEMON && daemon->fate != FATE_PRESENT && daemon->fate != FATE_DISMISSED &&
 			known_stores_was_listed_by(store, &known->slot[i].key))
-			add_host(served, &known->slot[i].key, daemon->host);
+			pool_adoption_add_host(served, &known->slot[i].key, daemon->host);
 	}
 }
 
@@ -286,7 +287,7 @@ void pool_network_find_served(const struct pool_network *network, const struct p
 	out->created = lineage_id_created(&history);
 	for (size_t n = 0; group_member_at(group, n, &member); n++)
 		if (member.voter || member.preference != PREFER_OBSERVER)
-			add_host(out, &member.member.peer, member.host);
+			pool_adoption_add_host(out, &member.member.peer, member.host);
 	add_absent_hosts(network, group_id(group), out);
 }
 
@@ -300,7 +301,8 @@ bool pool_network_has_changed(struct pool_network *network, const struct group *
 	network->digest = (struct id){{view.is_split}};
 	for (const struct pool_candidate *each = view.candidate; each < view.candidate + view.count; each++) {
 		const struct catalog_peer *listed = catalog_find(catalog, &each->peer);
-		const uint64_t facts[] = {each->run, each->obstacle, listed ? listed->entry->card.tags.count : 0};
+		const uint64_t facts[] = {each->run, each->obstacle, each->requests_repair,
+			listed ? listed->entry->card.version.update : 0};
 
 		network->digest = id_derive(&network->digest, bytes_of(facts, sizeof facts));
 	}
@@ -375,5 +377,6 @@ enum founding_verdict pool_network_judge(const struct pool_network *network, con
 
 void pool_network_fini(struct pool_network *network)
 {
+	pool_bulletin_fini(&network->bulletin);
 	memory_free(network->candidate);
 }

@@ -2,12 +2,14 @@
 #ifndef BOOTSTRAP_POOL_NETWORK_H
 #define BOOTSTRAP_POOL_NETWORK_H
 
+#include "cmd/mosaik-bootstrap/pool_bulletin.h"
 #include "cmd/mosaik-bootstrap/pool_service.h"
 #include "consensus/member/group_role.h"
 #include "mesh/discovery/pool_note.h"
 #include "stores/locks/lock_founding.h"
 #include "stores/pool/pool_agent.h"
 #include "stores/pool/pool_request.h"
+#include "stores/pool/pool_room.h"
 
 struct pool_network {
 	const struct pool_options *options; /* borrowed */
@@ -16,12 +18,13 @@ struct pool_network {
 	char destroyed[POOL_NOTE_SIZE], published[POOL_NOTE_SIZE];
 	struct pool_candidate *candidate; /* of the last look */
 	size_t capacity;
+	struct pool_bulletin bulletin;
 	struct id digest; /* of the candidates */
 };
 
 /* Publishes the note if it has changed. standing: STANDING_OPEN becomes FULL or TIGHT without room. Reads files. */
 void pool_network_publish(struct pool_network *network, msec now, enum pool_standing standing);
-bool pool_network_lacks_memory(const struct pool_network *network); /* the stores fill nine tenths of the budget */
+struct pool_room pool_network_measure(const struct pool_network *network); /* reads files */
 void pool_network_announce_gone(struct pool_network *network, const struct id *id); /* a destroyed store or a replaced daemon */
 /*
  * Announces each destroyed store that the node still expects, as after a restart that has lost the dismissal. Withdraws the id
@@ -39,7 +42,7 @@ void pool_network_flush(struct pool_network *network, msec now); /* publishes th
 void pool_network_look(struct pool_network *network, const struct group *registry, const struct pool_spec *spec,
 	enum pool_purpose purpose, struct pool_view *out);
 void pool_network_find_served(const struct pool_network *network, const struct pool_spec *spec, struct pool_served *out);
-/* Returns whether a daemon, or its standing, has changed since the last call. */
+/* Returns whether a daemon, or its card, has changed since the last call. */
 bool pool_network_has_changed(struct pool_network *network, const struct group *registry);
 enum pool_presence pool_network_presence(const struct pool_network *network, const struct group *registry,
 	const struct id *peer);

@@ -1,242 +1,34 @@
 /* pool_service.c - see pool_service.h. */
-#include "cmd/mosaik-bootstrap/pool_service.h"
+#include "cmd/mosaik-bootstrap/pool_service_internal.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/mosaik-bootstrap/pool_disk.h"
-#include "cmd/mosaik-bootstrap/pool_network.h"
+#include "cmd/mosaik-bootstrap/pool_readiness.h"
 #include "cmd/shared/client/placement_group.h"
 #include "cmd/shared/host/participant_data.h"
-#include "cmd/shared/kinds/placed_line.h"
 #include "cmd/shared/kinds/store_host.h"
 #include "cmd/shared/options/notice.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
+#include "core/wire/advice.h"
 #include "io/os/disk_wait.h"
 #include "mesh/discovery/group_name.h"
-#include "node/node_memory.h"
 
 /* All times are in msec. */
-#define READ_TIMEOUT 3000
 #define PUBLISH_EVERY 5000
 #define REVIEW_EVERY 1000 /* of the other daemons, by the leader of the registry */
+#define REPORT_EVERY 1000
+#define REPORT_SOON 50 /* after a turn of the agent, and while a copy arrives */
+#define ROLLOUT_EVERY 100 /* while the daemon is new */
 #define FOUNDING_REPORT_AFTER 10000 /* longer than a bootstrap */
-
-struct pool_service {
-	struct pool_options options;
-	struct pool_agent agent;
-	struct pool_disk disk;
-	struct pool_network network;
-	struct pool_planner planner;
-	struct served_store *registry; /* NULL: the daemon is no member yet */
-	uint64_t ticket; /* of the agent's last request */
-	msec now; /* of the current turn */
-	msec publish_at, founding_check_at;
-	msec review_at; /* MSEC_NEVER: it does not lead */
-	enum pool_standing standing; /* without regard to room */
-	int disk_error; /* the last one */
-	struct memory_claim claim; /* for the agent */
-	struct pool_fault_tally reported[POOL_FAULTS];
-};
 
 static struct node *node_of(const struct pool_service *pool)
 {
 	return runtime_node(pool->options.session->runtime);
 }
 
-/* ---- the driver of the agent ---- */
-
-static void update_replica(void *self, void *replica, const struct pool_placement *placement)
-{
-	const struct pool_service *pool = self;
-	const struct pool_record *record = &placement->record;
-	size_t own = pool_record_find(record, &pool->agent.self.peer);
-
-	if (record->phase != POOL_FOUNDING)
-		stores_set_founded(replica, pool->now, record->spec.replicas,
-			own < record->hosts &&
-				(record->host[own].state == POOL_HOST_JOINING || record->host[own].state == POOL_HOST_LEAVING));
-}
-
-/* The retention is part of a stream's state, so that of a line does not matter. */
-static void warn_of_other_options(const struct pool_service *pool, const struct pool_spec *adopted)
-{
-	const struct served_store *store = stores_find_served(pool->options.stores, adopted->kind, adopted->name);
-
-	if (!store)
-		return;
-	struct pool_spec own = placed_line_spec(&stores_host(store)->line);
-
-	own.keep_bytes = adopted->keep_bytes;
-	own.keep_age = adopted->keep_age;
-	const char *option = pool_spec_difference(&own, adopted);
-
-	if (option)
-		warn("%s '%s' was adopted with the --%s of another host's serve line, which applies here after a restart",
-			adopted->kind, adopted->name, option);
-}
-
-static void *open_replica(void *self, const struct pool_placement *placement)
-{
-	struct pool_service *pool = self;
-	struct store_line line = placed_line_new(&placement->record);
-
-	line.join_only = !placement->is_founder;
-	if (placement->record.is_adopted)
-		warn_of_other_options(pool, &placement->record.spec);
-	struct served_store *store = stores_add(pool->options.stores, pool->now, &line);
-
-	update_replica(pool, store, placement);
-	return store;
-}
-
-static struct replica_status inspect_replica(void *self, void *replica)
-{
-	const struct group *group = stores_group(replica);
-
-	(void)self;
-	if (!group)
-		return (struct replica_status){.is_too_large = stores_is_too_large(replica),
-			.has_line = stores_has_ignored_line(replica),
-			.departure = stores_departure(replica)};
-	const struct group_role role = group_role(group);
-	bool leads = group_role_is_current_leader(group);
-	enum readiness readiness = group_role_readiness(group);
-
-	return (struct replica_status){.has_history = role.has_entries,
-		.leads = leads,
-		.is_unused = leads && store_host_may_be_destroyed(stores_host(replica)),
-		.is_final = role.is_final,
-		.has_line = stores_has_ignored_line(replica),
-		.is_complete = role.is_online && (readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE)};
-}
-
-static enum pool_membership find_member(void *self, void *replica, const struct id *peer)
-{
-	const struct group *group = stores_group(replica);
-	enum pool_membership found = MEMBER_IS_GONE;
-	struct group_member member;
-
-	(void)self;
-	for (size_t n = 0; group && group_member_at(group, n, &member); n++) {
-		if (!id_equal(&member.member.peer, peer))
-			continue;
-		if (member.up)
-			return member.condition == CONDITION_OK && member.preference != PREFER_OBSERVER ? MEMBER_IS_SOUND
-													: MEMBER_IS_IMPAIRED;
-		if (member.voter)
-			found = MEMBER_IS_SILENT_VOTER;
-	}
-	return found;
-}
-
-static void hand_over(void *self, void *replica, uint8_t voters)
-{
-	stores_hand_over(replica, ((struct pool_service *)self)->now, voters);
-}
-
-static void dismiss_voter(void *self, void *replica, const struct id *peer)
-{
-	group_declare_dead(stores_group(replica), ((struct pool_service *)self)->now, peer);
-	stores_wake(replica);
-}
-
-static void finalize_replica(void *self, void *replica)
-{
-	group_role_finalize(stores_group(replica), ((struct pool_service *)self)->now);
-	stores_wake(replica);
-}
-
-static bool close_replica(void *self, void *replica, struct pool_voters *voters)
-{
-	const struct group *group = stores_group(replica);
-	struct member member;
-
-	if (group)
-		*voters = pool_voters_of(group_role_voters(group, &member), &member);
-	return stores_discard(replica, ((struct pool_service *)self)->now);
-}
-
-static void store_placement(void *self, const struct pool_placement *placement)
-{
-	pool_disk_store(&((struct pool_service *)self)->disk, placement);
-}
-
-static void erase_copy(void *self, const struct pool_record *record, enum pool_erasure erasure)
-{
-	struct pool_service *pool = self;
-	struct id group = placement_group(record, pool->options.session->common);
-
-	stores_set_adopted(pool->options.stores, &group, false);
-	notice("deleting %s '%s', which was %s", record->spec.kind, record->spec.name,
-		erasure == ERASE_MOVED ? "moved to another host" : "destroyed");
-	pool_disk_erase(&pool->disk, record, erasure);
-}
-
-static void remember(void *self, const struct pool_memory *memory)
-{
-	pool_disk_remember(&((struct pool_service *)self)->disk, memory);
-}
-
-static void read_registry(void *self)
-{
-	struct pool_service *pool = self;
-	const struct group_query query = {.ticket = ++pool->ticket,
-		.level = QUERY_STRONG,
-		.deadline = pool->now + READ_TIMEOUT};
-
-	group_query(stores_group(pool->registry), pool->now, &query);
-	stores_wake(pool->registry);
-}
-
-static void propose(void *self, struct bytes changes)
-{
-	struct pool_service *pool = self;
-
-	group_propose(stores_group(pool->registry), pool->now, ++pool->ticket, changes);
-	stores_wake(pool->registry);
-}
-
-static enum pool_presence find_peer(void *self, const struct id *peer)
-{
-	const struct pool_service *pool = self;
-
-	return pool_network_presence(&pool->network, stores_group(pool->registry), peer);
-}
-
-static void announce_destroyed(void *self, uint64_t generation, const struct pool_record *record)
-{
-	struct pool_service *pool = self;
-	struct id group = {{0}};
-
-	bytes_put_be64(group.byte, generation);
-	if (record && record->is_adopted)
-		group = placement_group(record, pool->options.session->common);
-	pool_network_announce_gone(&pool->network, &group);
-}
-
-static void announce_replaced(void *self, const struct id *peer)
-{
-	pool_network_announce_gone(&((struct pool_service *)self)->network, peer);
-}
-
-static const struct pool_driver_ops driver = {.open = open_replica,
-	.update = update_replica,
-	.inspect = inspect_replica,
-	.membership = find_member,
-	.finalize = finalize_replica,
-	.hand_over = hand_over,
-	.dismiss = dismiss_voter,
-	.close = close_replica,
-	.store = store_placement,
-	.erase = erase_copy,
-	.remember = remember,
-	.read = read_registry,
-	.propose = propose,
-	.presence = find_peer,
-	.announce_destroyed = announce_destroyed,
-	.announce_replaced = announce_replaced};
+/* ---- callbacks ---- */
 
 static void on_disk(void *self, uint64_t generation, int error)
 {
@@ -246,6 +38,7 @@ static void on_disk(void *self, uint64_t generation, int error)
 	if (error != 0)
 		pool->disk_error = error;
 	pool_agent_on_disk(&pool->agent, runtime_now(runtime), generation, error == 0);
+	pool_archives_on_disk(&pool->archives, runtime_now(runtime));
 	runtime_again(runtime);
 }
 
@@ -253,7 +46,10 @@ static void on_opened(void *self, uint64_t generation)
 {
 	struct pool_service *pool = self;
 	msec now = runtime_now(pool->options.session->runtime);
+	const struct pool_copy *copy = number_table_get(&pool->agent.copies, generation);
 
+	if (copy && stores_group(copy->replica))
+		(void)group_role_set_sole_voter(stores_group(copy->replica), now, SOLE_VOTER_WAITS);
 	if (generation == 0) {
 		registry_set_planner(group_state(stores_group(pool->registry)), &pool->planner);
 		pool->founding_check_at = now;
@@ -270,22 +66,19 @@ static void look(void *self, const struct pool_spec *spec, enum pool_purpose pur
 
 static void find_served(void *self, const struct pool_spec *spec, struct pool_served *out)
 {
-	pool_network_find_served(&((struct pool_service *)self)->network, spec, out);
+	const struct pool_service *pool = self;
+
+	pool_network_find_served(&pool->network, spec, out);
+	out->unconfirmed = pool_agent_find_unconfirmed(&pool->agent, spec);
 }
 
-static const char *move_obstacle(void *self, uint64_t generation)
+static enum pool_prospect find_prospect(void *self, uint64_t generation)
 {
 	const struct pool_service *pool = self;
 	const struct group *group = stores_group(pool->registry);
-	struct pool_record record;
 
-	if (!group || !registry_get(registry_of(group_state(group)), generation, &record))
-		return "has no record in the pool's registry; try again, or use --force";
-	if (pool_record_has_line(&record, LINE_IGNORED))
-		return "cannot move while a host has a serve line for it; remove those lines, and reload the daemons";
-	return move_can_spare(registry_of(group_state(group)), &record, &pool->agent.self.peer)
-		? NULL
-		: "fits on no other host of the pool; add one, lower its replicas, or use --force";
+	return group ? pool_retirement_prospect(registry_of(group_state(group)), generation, &pool->agent.self.peer)
+		     : PROSPECT_NO_RECORD;
 }
 
 /* ---- faults ---- */
@@ -294,32 +87,50 @@ static const char *const fault_texts[POOL_FAULTS] = {
 	[POOL_FAULT_STRAY] = "has a copy here that the pool's registry does not list; nothing deletes it. "
 			     "See 'A stray copy' in mosaik-pool(7)",
 	[POOL_FAULT_DISK] = "cannot be stored or deleted here: ",
+	[POOL_FAULT_OUTDATED] = "has an outdated copy here; start its other hosts. Only if they are lost, recover it; "
+				"see 'An outdated copy' in mosaik-pool(7)",
+	[POOL_FAULT_ANNOUNCED] = "is not served here, because another daemon reports it as destroyed; start the daemons "
+				 "that are down, so that the pool can delete it",
+	[POOL_FAULT_UNCONFIRMED] = "is not served here: it may have been destroyed while this host was down. "
+				   "See 'A stray copy' in mosaik-pool(7). To keep it, run ",
 	[POOL_FAULT_FOUNDING] =
 		"is still being created, because one of its hosts failed; start that host, or destroy the store "
 		"with --force",
-	[POOL_FAULT_DESTROYING] = "is still being destroyed, because too few of its hosts are up; start them, or run "
-				  "'mosaik node remove'",
+	[POOL_FAULT_DESTROYING] = "is still being destroyed, because too few of its hosts are up; start them, or run ",
 	[POOL_FAULT_DUPLICATE] = "was created twice; 'mosaik catalog stores' lists both, and 'destroy --id' deletes one",
 	[POOL_FAULT_BAD_RECORD] = "have a record that this version cannot read",
 	[POOL_FAULT_NO_HOST] = "needs another host, and none fits; see 'Moves' in mosaik-pool(7)",
-	[POOL_FAULT_PAUSED] =
-		"is not repaired, because a third of the pool is down; start those hosts, or run 'mosaik node remove'",
+	[POOL_FAULT_PAUSED] = "is not repaired, because a third of the pool is down; start those hosts, or run ",
 };
+
+/* Returns the end of the fault's text, which may be in `out`. */
+static const char *fault_detail(const struct pool_service *pool, enum pool_fault fault, char out[ADVICE_SIZE])
+{
+	const struct pool_fault_tally *tally = &pool->agent.fault[fault];
+
+	if (fault == POOL_FAULT_UNCONFIRMED)
+		return advice_command(out, "mosaik %s adopt %s", tally->first.kind, tally->first.name);
+	if (fault == POOL_FAULT_DESTROYING || fault == POOL_FAULT_PAUSED)
+		return advice_command(out, "mosaik node remove %s", tally->absent[0] ? tally->absent : "HOST");
+	return fault == POOL_FAULT_DISK ? strerror(pool->disk_error) : "";
+}
 
 static void report_fault(struct pool_service *pool, enum pool_fault fault)
 {
 	const struct pool_fault_tally *tally = &pool->agent.fault[fault];
 	const struct pool_spec *spec = &tally->first;
 	char about[sizeof "pool 99"], more[sizeof " (and 18446744073709551615 more)"] = "", text[2 * ENTRY_NAME_MAX];
+	char detail[ADVICE_SIZE];
 
-	if (tally->count == pool->reported[fault].count && pool_spec_same_name(spec, &pool->reported[fault].first))
+	if (tally->count == pool->reported[fault].count && pool_spec_same_name(spec, &pool->reported[fault].first) &&
+		strcmp(tally->absent, pool->reported[fault].absent) == 0)
 		return;
 	snprintf(about, sizeof about, "pool %u", (unsigned)fault % 100);
 	if (tally->count > 1)
 		snprintf(more, sizeof more, " (and %zu more)", tally->count - 1);
 	if (spec->kind[0])
 		snprintf(text, sizeof text, "%s '%.60s'%s %s%s", spec->kind, spec->name, more, fault_texts[fault],
-			fault == POOL_FAULT_DISK ? strerror(pool->disk_error) : "");
+			fault_detail(pool, fault, detail));
 	else if (fault == POOL_FAULT_DISK)
 		snprintf(text, sizeof text, "cannot write the file 'pool': %s", strerror(pool->disk_error));
 	else
@@ -399,19 +210,67 @@ static void review_voters(struct pool_service *pool, msec now)
 		stores_wake(pool->registry);
 }
 
+static void review_upgrade(struct pool_service *pool, const struct group *registry)
+{
+	const struct state *state = group_state(registry);
+	bool was_upgraded = registry_is_upgraded(registry_of(state));
+
+	registry_set_capabilities(state, group_capabilities(registry));
+	if (registry_is_upgraded(registry_of(state)) != was_upgraded)
+		pool_agent_wake(&pool->agent, pool->now);
+}
+
 static enum pool_standing standing_of(enum drain_mode drain)
 {
 	return drain != DRAIN_OFF ? STANDING_DRAINED : STANDING_OPEN;
+}
+
+/* A successor first takes over the stores of its host name, which a repair would move elsewhere. */
+static bool requests_repair(const struct pool_service *pool)
+{
+	return pool_rollout_requests_repair(&pool->rollout) && pool->agent.first_read_at != MSEC_NEVER &&
+		pool->agent.unsettled == 0;
 }
 
 static void publish(struct pool_service *pool, msec now)
 {
 	enum pool_standing standing = pool->standing;
 
-	if (standing == STANDING_OPEN && now < pool->agent.tight_until)
-		standing = pool->agent.too_large > 0 ? STANDING_FULL : STANDING_TIGHT;
+	/* A planner of 0.7 reads no reports, and exchanges only a target that is full. */
+	if (standing == STANDING_OPEN && pool->agent.refusals > 0)
+		standing = STANDING_FULL;
 	pool->network.note.incoming = pool->agent.incoming;
+	pool->network.note.tombstones = pool->agent.gossip.digest;
+	pool->network.note.requests_repair = requests_repair(pool);
 	pool_network_publish(&pool->network, now, standing);
+}
+
+/* A copy can fill a disk quickly, and no event tells that. */
+static void publish_reports(struct pool_service *pool, msec now)
+{
+	bool was_exhausted = pool_room_is_exhausted(&pool->room);
+
+	pool->room = pool_network_measure(&pool->network);
+	if (pool_room_is_exhausted(&pool->room) != was_exhausted)
+		pool_agent_wake(&pool->agent, now);
+	pool_agent_report(&pool->agent, now, pool_room_for_copies(&pool->room));
+	pool_bulletin_publish(&pool->network.bulletin, now, node_of(pool), &pool->agent);
+	pool->report_at = now + (pool->agent.incoming + pool->agent.new_copies > 0 ? REPORT_SOON : REPORT_EVERY);
+}
+
+static void review_rollout(struct pool_service *pool, msec now, const struct group *registry)
+{
+	const struct pool_agent *agent = &pool->agent;
+	const enum rollout_verdict before = pool->rollout.verdict;
+
+	if (!registry || !pool_agent_is_new(agent)) {
+		pool->rollout_at = MSEC_NEVER;
+	} else if (pool->rollout_at == MSEC_NEVER || now >= pool->rollout_at || agent->access == REGISTRY_FRESH) {
+		pool->rollout_at = now + ROLLOUT_EVERY + (msec)agent->records;
+		pool_readiness_review(&pool->rollout, now, &pool->network, registry);
+	}
+	if (pool->rollout.verdict != before)
+		pool_agent_wake(&pool->agent, now);
 }
 
 /* ---- the daemon ---- */
@@ -437,11 +296,11 @@ static void read_disk(struct pool_service *pool, const struct pool_self *self)
 	disk_wait_begin(pool->options.data, warn);
 	pool_disk_read_memory(&pool->disk, &memory);
 	pool_agent_init(&pool->agent, pool->now, self, &memory);
-	pool_agent_attach(&pool->agent, &driver, pool);
+	pool_agent_attach(&pool->agent, &pool_driver, pool);
 	size_t count = tombstones_count(&pool->agent.memory.tombstones);
 
 	for (size_t n = count > POOL_NOTE_IDS_MAX ? count - POOL_NOTE_IDS_MAX : 0; n < count; n++)
-		announce_destroyed(pool, tombstones_at(&pool->agent.memory.tombstones, n).generation, NULL);
+		pool_driver.announce_destroyed(pool, tombstones_at(&pool->agent.memory.tombstones, n).generation, NULL);
 	pool_disk_read_copies(&pool->disk, &pool->agent);
 	TABLE_EACH (const struct pool_copy, copy, &pool->agent.copies) {
 		struct id group = placement_group(&copy->placement.record, pool->options.session->common);
@@ -461,16 +320,19 @@ struct pool_service *pool_service_open(const struct pool_options *options)
 
 	*pool = (struct pool_service){.options = *options,
 		.disk = {options->session, options->data, on_disk, pool},
+		.archives = {options->session, options->data, &pool->agent},
 		.network = {.options = &pool->options, .note.run = self.run},
+		.peers = {.agent = &pool->agent},
 		.planner = {look, pool, find_served},
 		.now = runtime_now(options->session->runtime)};
 	list_init(&pool->disk.jobs);
+	pool_rollout_init(&pool->rollout);
 	memory_claim_init(&pool->claim, node_memory_account(node_of(pool)), CLAIM_TABLES, &self.peer);
 	snprintf(pool->network.note.zone, sizeof pool->network.note.zone, "%s", options->zone ? options->zone : "");
 	(void)store_line_group(&line, options->session->common, &pool->network.registry);
 	store_line_fini(&line);
 	options->setup->on_opened = on_opened;
-	options->setup->move_obstacle = move_obstacle;
+	options->setup->find_prospect = find_prospect;
 	options->setup->self = pool;
 	read_disk(pool, &self);
 	return pool;
@@ -482,6 +344,7 @@ void pool_service_close(struct pool_service *pool)
 		return;
 	pool_disk_close(&pool->disk);
 	pool_network_fini(&pool->network);
+	pool_rollout_fini(&pool->rollout);
 	pool_agent_fini(&pool->agent);
 	memory_claim_fini(&pool->claim);
 	memory_free(pool);
@@ -494,8 +357,11 @@ void pool_service_on_fact(struct pool_service *pool, msec now, const struct node
 	const struct group_fact *event = &fact->group_fact;
 
 	if (!id_equal(&fact->group, &pool->network.registry)) {
-		if (event->kind == GROUP_ONLINE || event->kind == GROUP_LEADER || event->kind == GROUP_VOTERS)
+		if (event->kind == GROUP_ONLINE || event->kind == GROUP_LEADER || event->kind == GROUP_VOTERS ||
+			event->kind == GROUP_SETTINGS || event->kind == GROUP_GATE_OPENED)
 			pool_agent_wake(&pool->agent, now);
+	} else if (event->kind == GROUP_MESSAGE) {
+		pool_peers_on_message(&pool->peers, now, pool->registry, event);
 	} else if (event->kind == GROUP_ANSWER && event->ticket == pool->ticket) {
 		pool_agent_on_read(&pool->agent, now, event->reason == OK);
 	} else if (event->kind == GROUP_RESULT && event->ticket == pool->ticket) {
@@ -530,11 +396,21 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 		pool->publish_at = now + PUBLISH_EVERY;
 	}
 	const struct group *group = stores_group(pool->registry);
+
+	if (group) {
+		review_upgrade(pool, group);
+		pool_archives_turn(&pool->archives, now, registry_of(group_state(group)));
+	}
+	if (now >= pool->report_at)
+		publish_reports(pool, now);
+	review_rollout(pool, now, group);
+	pool_peers_turn(&pool->peers, now, node_catalog(node_of(pool)), pool->registry);
 	const struct agent_view view = {.registry = group ? registry_of(group_state(group)) : NULL,
 		.leads = group && group_leads(group),
 		.repair_after = pool->options.repair_after,
+		.rollout = pool->rollout.verdict,
 		.wall = runtime_wall(pool->options.session->runtime),
-		.lacks_memory = pool->agent.incoming > 0 && pool_network_lacks_memory(&pool->network)};
+		.lacks_room = pool_room_is_exhausted(&pool->room)};
 
 	if (!view.leads) {
 		pool->review_at = MSEC_NEVER;
@@ -543,8 +419,11 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 		if (pool_network_has_changed(&pool->network, group))
 			pool_agent_wake(&pool->agent, now);
 	}
+	if (now >= pool_agent_deadline(&pool->agent))
+		pool->report_at = msec_min(pool->report_at, now + REPORT_SOON + (msec)pool->agent.copies.count / 2);
 	pool_agent_turn(&pool->agent, now, &view);
-	if (pool->agent.incoming != pool->network.note.incoming)
+	if (pool->agent.incoming != pool->network.note.incoming || pool->agent.gossip.digest != pool->network.note.tombstones ||
+		requests_repair(pool) != pool->network.note.requests_repair)
 		publish(pool, now);
 	memory_claim_set(&pool->claim, pool_agent_memory(&pool->agent));
 	pool_network_flush(&pool->network, now);
@@ -556,8 +435,9 @@ msec pool_service_deadline(const struct pool_service *pool)
 {
 	if (!pool)
 		return MSEC_NEVER;
-	return msec_min(msec_min(pool_agent_deadline(&pool->agent), pool->review_at),
-		msec_min(pool->publish_at, pool->founding_check_at));
+	return msec_min(msec_min(pool_agent_deadline(&pool->agent), msec_min(pool->review_at, pool->report_at)),
+		msec_min(msec_min(pool->publish_at, pool->founding_check_at),
+			msec_min(pool->rollout_at, pool->peers.review_at)));
 }
 
 bool pool_service_has_opened(const struct pool_service *pool)
@@ -565,10 +445,15 @@ bool pool_service_has_opened(const struct pool_service *pool)
 	return !pool || pool_agent_has_opened(&pool->agent);
 }
 
-const char *pool_service_obstacle(const struct pool_service *pool)
+bool pool_service_is_ready(const struct pool_service *pool, struct buffer *reasons)
 {
 	if (!pool || pool_agent_is_settled(&pool->agent))
-		return NULL;
-	return pool->agent.first_read_at == MSEC_NEVER ? "the registry of the pool has not been read yet\n"
-						       : "the node is taking over the placed stores of its host\n";
+		return true;
+	if (pool->agent.first_read_at == MSEC_NEVER)
+		buffer_append(reasons, bytes_of_text("the registry of the pool has not been read yet\n"));
+	else if (pool->agent.unsettled > 0)
+		buffer_append(reasons, bytes_of_text("the node is taking over the placed stores of its host\n"));
+	else
+		pool_readiness_explain(&pool->rollout, reasons);
+	return false;
 }

@@ -29,6 +29,6 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 msec pool_service_deadline(const struct pool_service *pool);
 
 bool pool_service_has_opened(const struct pool_service *pool); /* stores.h has all copies that were on disk at the start */
-const char *pool_service_obstacle(const struct pool_service *pool); /* a line for /health; NULL: none */
+bool pool_service_is_ready(const struct pool_service *pool, struct buffer *reasons); /* if not, appends a line for /health */
 
 #endif

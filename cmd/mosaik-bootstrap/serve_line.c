@@ -11,10 +11,12 @@
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/rule_part.h"
 #include "cmd/shared/options/rules.h"
-#include "cmd/shared/options/timing.h"
+#include "cmd/shared/options/setting_options.h"
+#include "cmd/shared/options/vote_settings.h"
 #include "cmd/shared/options/retention_text.h"
 
 #define EXPECT_MAX 9
+#define KINDS "map vec set cell once pqueue stream"
 #define COLLECTION_HELP "run a replica of each collection"
 
 struct store_words {
@@ -22,14 +24,12 @@ struct store_words {
 	const char *types;
 	const char *key_path;
 	struct texts keep;
-	uint64_t retry;
 	uint64_t expect;
-	uint64_t capacity;
 	const char *reluctant;
 	const char *machine;
 	uint64_t snapshot_every;
 	char **argv;   /* CMD; NULL: none */
-	bool reader, lan, wan, observer, join_only;
+	bool reader, observer, join_only;
 };
 
 #define FIELD(member, type) OPTION_FIELD(struct store_words, member, type)
@@ -38,13 +38,14 @@ static const struct option_row rows[] = {
 	{'T', "types", OPTION_TEXT, FIELD(types, const char *), "TYPES", "MOSAIK_TYPES", "set the key and value types"},
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the store key from FILE"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap with N members"},
-	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "pqueue: limit the queue to N entries"},
-	{0, "quota", OPTION_LIMIT, FIELD(common.quota, uint64_t), "SIZE", NULL, "refuse writes that grow a store beyond SIZE"},
+	{.name = "capacity"},
+	{.name = "quota"},
 	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "collections: replicate, but never vote"},
+	/* A group has its own retention, and the line of a stream may have an ambiguous one. */
 	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL, "group, stream: set the retention"},
-	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", NULL, "stream: fail a record after N attempts"},
-	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
-	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{0, "retry", OPTION_TEXTS, FIELD(common.store.texts[SETTING_ATTEMPTS], struct texts), "N", NULL, "same as --attempts"},
+	{.name = "lan"},
+	{.name = "wan"},
 	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, "group: name the state machine"},
 	{0, "snapshot-every", OPTION_NUMBER, FIELD(snapshot_every, uint64_t), "N", NULL,
 		"group: take a snapshot every N commands"},
@@ -55,21 +56,22 @@ static const struct option_row rows[] = {
 };
 
 static const struct subcommand kinds[] = {
-	{"map", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
-	{"vec", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
-	{"set", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
-	{"cell", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
-	{"once", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
-	{"pqueue", "STORE...", COLLECTION_HELP, .options = "types reader key capacity quota"},
-	{"stream", "STREAM...", "run a replica of each stream", .options = "reader keep retry"},
+	{"map", "STORE...", COLLECTION_HELP, .options = "@serve types reader key"},
+	{"vec", "STORE...", COLLECTION_HELP, .options = "@serve types reader key"},
+	{"set", "STORE...", COLLECTION_HELP, .options = "@serve types reader key"},
+	{"cell", "STORE...", COLLECTION_HELP, .options = "@serve types reader key"},
+	{"once", "STORE...", COLLECTION_HELP, .options = "@serve types reader key"},
+	{"pqueue", "STORE...", COLLECTION_HELP, .options = "@serve types reader key"},
+	{"stream", "STREAM...", "run a replica of each stream", .options = "@serve reader retry"},
 	{"group", "GROUP...", "run a member of each replicated log",
-		.options = "key keep observer reluctant join-only sm-id snapshot-every quota"},
+		.options = "key keep observer reluctant join-only sm-id snapshot-every quota lan wan"},
 	{.name = NULL},
 };
 
 static const struct command command = {.name = "mosaik-bootstrap --serve",
 	.usage = "'KIND STORE... [options]'",
 	.options = rows,
+	.kinds = KINDS,
 	.common = "require-ticket",
 	.subcommands = kinds};
 
@@ -106,24 +108,24 @@ static char **copy_words(char *const *word)
 static struct store_line line_of(const char *kind, const char *name, const struct store_words *words)
 {
 	struct store_line line = store_line_new(&(struct store_identity){kind, name, words->key_path, words->types,
-		words->machine, words->capacity, .lan = words->lan});
+		words->machine, .settings = setting_options_read(&words->common.store)});
 
 	line.expect = (uint8_t)words->expect;
 	line.join_only = words->join_only || words->reader;
-	line.wan = words->wan;
-	line.quota = words->common.quota;
-	line.reluctance = timing_reluctance(words->reluctant);
+	line.reluctance = vote_settings_reluctance(words->reluctant);
 	line.preference = words->reader || words->observer ? PREFER_OBSERVER
 		: words->reluctant                         ? PREFER_RELUCTANT
 							   : PREFER_NORMAL;
 	line.reader = words->argv ? LOG_HAS_MACHINE : LOG_HAS_NO_READER;
 	line.argv = words->argv ? copy_words(words->argv) : NULL;
 	line.snapshot_every = words->snapshot_every;
-	if (line.family == FAMILY_STREAM)
-		line.stream = (struct stream_member_options){retention_text_parse_line(&words->keep, &line.has_ambiguous_keep),
-			words->retry};
-	else if (words->keep.count > 0)
+	if (line.family == FAMILY_STREAM) {
+		const struct stream_retention retention = retention_text_parse_line(&words->keep, &line.has_ambiguous_keep);
+
+		line.settings.keep = (struct store_retention){retention.bytes, retention.age};
+	} else if (words->keep.count > 0) {
 		line.keep = log_retention_parse(words->keep.text[words->keep.count - 1]);
+	}
 	line.join_only |= line.has_ambiguous_keep;
 	read_rules(&words->common.rules, &line);
 	return line;
@@ -133,7 +135,6 @@ static void check(const struct store_words *words)
 {
 	if (words->expect > EXPECT_MAX)
 		usage_error("--expect: a group can start with at most %d members", EXPECT_MAX);
-	timing_check(words->lan, words->wan);
 	if (words->observer && words->reluctant)
 		usage_error("--observer and --reluctant exclude each other: an observer never votes");
 }
@@ -175,9 +176,7 @@ static void refuse_stray_limits(const char *kind, char *const *name, int count)
 
 void serve_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
 {
-	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER),
-		.snapshot_every = APPLIER_SNAPSHOT_EVERY,
-		.retry = STREAM_ATTEMPTS_DEFAULT};
+	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER), .snapshot_every = APPLIER_SNAPSHOT_EVERY};
 	struct word_list words;
 	const char *kind;
 	int first, names;
@@ -209,7 +208,7 @@ bool serve_line_is_option(const char *word)
 	for (const struct option_row *row = rows; row->name; row++)
 		if (strcmp(row->name, word) == 0)
 			return true;
-	return options_has_word(command.common, word);
+	return options_has_word(command.common, word) || setting_options_include(KINDS, "@serve", word);
 }
 
 bool serve_line_lacks_expect(const struct store_line *line, uint64_t expect)

@@ -20,12 +20,16 @@
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/shared/options/notice.h"
+#include "cmd/shared/options/setting_text.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
 #include "io/os/needs.h"
 #include "node/node_memory.h"
 #include "disk/raftlog/store_census.h"
 #include "disk/raftlog/store_judge_pool.h"
 
+#define OBSTACLE_SIZE (ADVICE_SIZE + 80)
 #define OPENING_MAX STORE_JUDGE_POOL_MAX /* stores that are opened concurrently */
 #define REPLAY_STALL_MAX 10000           /* msec; see stores_are_replaying */
 #define OPEN_SIZE (UINT64_C(8) << 20)    /* bytes of buffers for each */
@@ -119,6 +123,13 @@ static bool awaits_keep(const struct served_store *store)
 		!group_role(store->host.participant.group).has_entries;
 }
 
+/* No client depends on a copy that the pool is creating or moving. */
+static bool opens_routinely(const struct served_store *store)
+{
+	return (store->source == SOURCE_FOUNDING || store->source == SOURCE_MOVING) &&
+		(store->phase != STORE_OPENING || store->slow_at != MSEC_NEVER);
+}
+
 /* Sets or clears the store's fault in the node's health report. */
 static void set_trouble(struct served_store *store)
 {
@@ -131,7 +142,7 @@ static void set_trouble(struct served_store *store)
 	else if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->host.line.kind, store->host.line.name,
 			why_unusable(store->stores, store->open_status));
-	else if (is_queued(store) || store->phase == STORE_OPENING)
+	else if ((is_queued(store) || store->phase == STORE_OPENING) && !opens_routinely(store))
 		snprintf(text, sizeof text, "%s '%s' is not served: it is being opened%s", store->host.line.kind,
 			store->host.line.name, store->phase == STORE_OPENING && store->slow_at == MSEC_NEVER ? SLOW_OPEN : "");
 	else if (store->phase == STORE_TAKEN_OVER)
@@ -215,13 +226,29 @@ static bool is_placed(const struct served_store *store)
 	return store->source == SOURCE_PLACED || store->source == SOURCE_MOVING;
 }
 
+static enum pool_prospect prospect_of(const struct served_store *store)
+{
+	return store->stores->setup->find_prospect(store->stores->setup->self, generation_of(store));
+}
+
+/* A forced drain leaves a placed store by itself only if the pool cannot move it. */
+static bool is_left_to_pool(const struct served_store *store, bool is_forced)
+{
+	return is_placed(store) && (!is_forced || prospect_of(store) == PROSPECT_MOVES);
+}
+
+static bool hands_over(const struct served_store *store, bool is_forced)
+{
+	return store->handover.voters > 0 && (!is_forced || is_left_to_pool(store, is_forced));
+}
+
 /* A placed store leaves when the pool moves it, and the registry must stay until then. */
 static bool awaits_moves(const struct served_store *store, bool is_forced)
 {
-	if (is_forced || store->source != SOURCE_REGISTRY)
-		return !is_forced && is_placed(store);
+	if (store->source != SOURCE_REGISTRY)
+		return is_left_to_pool(store, is_forced);
 	for (const struct served_store *other = store->stores->first; other; other = other->next)
-		if (is_placed(other) && !other->is_drained)
+		if (!other->is_drained && is_left_to_pool(other, is_forced))
 			return true;
 	return false;
 }
@@ -234,7 +261,8 @@ static void drain_store(struct served_store *store, msec now)
 
 	if (store->phase != STORE_SERVED || !group)
 		return;
-	if (store->handover.voters > 0 && store->stores->drain != DRAIN_FORCED) {
+	group_memory_set_binding(group, store->source == SOURCE_MOVING ? BINDS_AS_VOTER : BINDS_ALWAYS);
+	if (hands_over(store, store->stores->drain == DRAIN_FORCED)) {
 		group_handover_turn(&store->handover, now, group);
 		if (store->handover.is_done) {
 			store->phase = STORE_LEAVING;
@@ -381,7 +409,7 @@ static void warn_of_new_options(const struct served_store *store)
 	warn("%s '%s' keeps its current options: the new ones apply after a restart, but a change of -T, --capacity, --lan, "
 	     "--sm-id, -k or --require-ticket needs a migration; see 'Change the options of a store' in mosaik-operations(7)%s",
 		store->host.line.kind, store->host.line.name,
-		strcmp(store->host.line.kind, "stream") == 0 ? "; only 'mosaik stream keep' changes its --keep" : "");
+		store_settings_of_kind(store->host.line.kind) != 0 ? ", which shows how 'edit' changes a limit at once" : "");
 }
 
 /* The operator may believe that the store runs as the configuration says. */
@@ -674,7 +702,7 @@ static msec store_deadline(const struct served_store *store)
 		return msec_min(due, takeover_deadline(store->takeover));
 	if (store->phase == STORE_SERVED && store->host.participant.group && !store->is_configured)
 		return msec_min(due, store->removal.due);
-	if (stores_group(store) && store->handover.voters > 0 && store->stores->drain != DRAIN_FORCED)
+	if (stores_group(store) && hands_over(store, store->stores->drain == DRAIN_FORCED))
 		due = msec_min(due, store->handover.due);
 	return msec_min(due, participant_deadline(&store->host.participant));
 }
@@ -745,15 +773,44 @@ void stores_drain(struct stores *stores, enum drain_mode mode)
 	}
 }
 
+/* Returns `out`. With fewer replicas, a store can spare this host. Not even --force leaves an only copy. */
+static const char *describe_no_target(const struct served_store *store, char out[OBSTACLE_SIZE])
+{
+	const struct group *group = store->host.participant.group;
+	struct member self;
+	const struct configuration *voters = group ? group_role_voters(group, &self) : NULL;
+	const size_t count = voters ? voters->incoming.count : 1;
+	const struct store_settings fewer = {SETTING_BIT(SETTING_REPLICAS), .replicas = count > 3 ? 3 : 1};
+	const struct store_settings anywhere = {.named = SETTING_BIT(SETTING_ON)};
+	char command[ADVICE_SIZE];
+
+	if (count > 1)
+		snprintf(out, OBSTACLE_SIZE, "fits on no other host of the pool; add one, run %s, or use --force",
+			setting_text_edit_command(store->host.line.kind, store->host.line.name, &fewer, command));
+	else if (group && is_placed(store) && group_settings_info(group).settings.tag[0])
+		snprintf(out, OBSTACLE_SIZE, "fits on no other host of the pool; add one with the tag of its --on, or run %s",
+			setting_text_edit_command(store->host.line.kind, store->host.line.name, &anywhere, command));
+	else
+		snprintf(out, OBSTACLE_SIZE, "fits on no other host of the pool, and this is its only copy; add a host");
+	return out;
+}
+
 static void survey_served(const struct served_store *store, msec now, struct drain_survey *survey)
 {
+	char no_target[OBSTACLE_SIZE];
+	const char *const obstacles[] = {
+		[PROSPECT_NO_RECORD] = "has no record in the pool's registry; try again, or use --force",
+		[PROSPECT_HAS_LINES] =
+			"cannot move while a host has a serve line for it; remove those lines, and reload the daemons",
+		[PROSPECT_NO_TARGET] = describe_no_target(store, no_target)};
 	enum drain_state state = drain_state_of(store, now, survey->is_forced);
 
 	if (state != DRAIN_DONE && state != DRAIN_CONFLICT && participant_faults_lacks_ticket(&store->host.participant))
 		drain_survey_add_no_ticket(survey, store->host.line.kind, store->host.line.name);
-	else if (is_placed(store) && !survey->is_forced && state != DRAIN_NO_LEADER && state != DRAIN_CONFLICT)
-		drain_survey_add_move(survey, store->host.line.kind, store->host.line.name,
-			store->stores->setup->move_obstacle(store->stores->setup->self, generation_of(store)));
+	else if (is_left_to_pool(store, survey->is_forced) && state != DRAIN_NO_LEADER && state != DRAIN_CONFLICT)
+		drain_survey_add_move(survey, store->host.line.kind, store->host.line.name, obstacles[prospect_of(store)]);
+	else if (state == DRAIN_ONLY_COPY && is_placed(store) && prospect_of(store) == PROSPECT_NO_TARGET)
+		drain_survey_add_move(survey, store->host.line.kind, store->host.line.name, no_target);
 	else if (state != DRAIN_MOVING || !awaits_moves(store, survey->is_forced)) /* the registry leaves after the stores */
 		drain_survey_add(survey, store->host.line.kind, store->host.line.name, state);
 }
@@ -765,8 +822,7 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 
 		stores_wake(store);
 		if (store->phase == STORE_SERVED && store->host.participant.group) {
-			if (store->is_configured &&
-				(store->handover.voters == 0 || survey->is_forced)) /* others probe themselves */
+			if (store->is_configured && !hands_over(store, survey->is_forced)) /* others probe themselves */
 				group_drain_probe(store->host.participant.group, now, survey->began_at);
 			survey_served(store, now, survey);
 		} else if (store->handover.is_done) {

@@ -14,6 +14,7 @@
 #include "cmd/shared/host/drain_survey.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
 #include "cmd/shared/session/session.h"
+#include "stores/pool/pool_retirement.h"
 #include "stores/pool/pool_step.h"
 
 struct served_store;
@@ -28,8 +29,7 @@ struct stores_setup {
 	bool requires_expect; /* a store without either is only joined */
 	/* A store of stores_add has been opened, or opened again. generation: 0 for the registry. */
 	void (*on_opened)(void *self, uint64_t generation);
-	/* Returns why the pool cannot move this host's replica, as for drain_survey_add_move. */
-	const char *(*move_obstacle)(void *self, uint64_t generation);
+	enum pool_prospect (*find_prospect)(void *self, uint64_t generation); /* of this host's replica in a drain */
 	void *self;
 };
 
@@ -70,10 +70,12 @@ void stores_set_adopted(struct stores *stores, const struct id *group, bool is_a
 bool stores_has_ignored_line(struct served_store *store);
 /* Returns the store of a current serve line that is no reader, or NULL. */
 struct served_store *stores_find_served(const struct stores *stores, const char *kind, const char *name);
+bool stores_has_line(const struct stores *stores, const struct id *group); /* also a removed one that is still served */
 /* From now on, the placed store never bootstraps. Unless it is moving here or away, it counts for stores_can_serve. */
 void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, bool is_moving);
 void stores_hand_over(struct served_store *store, msec now, uint8_t voters); /* see pool_driver_ops.hand_over */
-bool stores_is_too_large(const struct served_store *store); /* as in struct replica_status */
+bool stores_was_closed_without_vote(const struct served_store *store); /* for lack of memory */
+enum replica_fitness stores_fitness(const struct served_store *store);
 enum pool_departure stores_departure(const struct served_store *store);
 /* Closes and frees the store without leaving its group. Returns false, and does nothing, while it is being opened. */
 bool stores_discard(struct served_store *store, msec now);

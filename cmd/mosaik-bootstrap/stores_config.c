@@ -150,6 +150,14 @@ struct served_store *stores_find_served(const struct stores *stores, const char 
 	return store && store->is_configured && store->host.line.preference != PREFER_OBSERVER ? store : NULL;
 }
 
+bool stores_has_line(const struct stores *stores, const struct id *group)
+{
+	for (const struct served_store *store = stores->first; store; store = store->next)
+		if (is_open(store) && id_equal(&store->host.participant.id, group))
+			return true;
+	return id_set_has(&stores->lines, group);
+}
+
 /* Returns NULL if no serve line has opened that group. The line's other options last until the daemon restarts. */
 static struct served_store *take_over(struct stores *stores, msec now, struct store_line *adopted)
 {
@@ -194,6 +202,8 @@ void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, 
 {
 	store->source = is_moving ? SOURCE_MOVING : SOURCE_PLACED;
 	store->host.line.expect = store->host.participant.options.expect = replicas;
+	if (store_settings_has(&store->host.line.settings, SETTING_REPLICAS))
+		store->host.line.settings.replicas = replicas;
 	store->must_join = true;
 	struct group *group = stores_group(store);
 
@@ -210,9 +220,23 @@ void stores_hand_over(struct served_store *store, msec now, uint8_t voters)
 	stores_wake(store);
 }
 
-bool stores_is_too_large(const struct served_store *store)
+bool stores_was_closed_without_vote(const struct served_store *store)
 {
 	return store->phase == STORE_TOO_LARGE && store->shortage.has_no_vote;
+}
+
+/* A store that has failed stays so through its retries, until it is online again. */
+enum replica_fitness stores_fitness(const struct served_store *store)
+{
+	const struct group *group = store->phase == STORE_SERVED ? store->host.participant.group : NULL;
+	enum member_condition condition = group ? group_own_condition(group) : CONDITION_OK;
+
+	if (store->phase == STORE_TOO_LARGE || condition == CONDITION_DISK_FULL)
+		return REPLICA_LACKS_ROOM;
+	if (condition_is_disk_fault(condition) || store->phase == STORE_TAKEN_OVER || store->backoff > 0 ||
+		(group && store->host.participant.quarantine.phase == QUARANTINE_WAITING))
+		return REPLICA_FAILS;
+	return REPLICA_IS_FIT;
 }
 
 enum pool_departure stores_departure(const struct served_store *store)

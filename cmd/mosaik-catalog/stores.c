@@ -147,7 +147,7 @@ static int read_registry(struct store_list *list)
 	bool has_registry = placement_has_registry(subcommand_connect(&guest));
 	int status = catalog_client_close_or_fail(&guest, EXIT_YES);
 
-	return status == EXIT_YES && has_registry ? placement_list(list->common, add_record, list) : status;
+	return status == EXIT_YES && has_registry ? placement_list(list->common, QUERY_LOCAL, add_record, list) : status;
 }
 
 static int print_stores(struct store_list *list)

@@ -4,6 +4,8 @@
 #include "cmd/mosaik-collections/subcommands.h"
 
 #include "cmd/shared/kinds/placed_line.h"
+#include "cmd/shared/kinds/store_edit.h"
+#include "cmd/shared/options/setting_options.h"
 
 struct repair collection_repair(const struct collection_invocation *invocation)
 {
@@ -12,18 +14,14 @@ struct repair collection_repair(const struct collection_invocation *invocation)
 	(void)collection_wanted(invocation); /* refuses invalid types before the network is asked */
 	return (struct repair){REPAIR_OPTIONS(settings),
 		.store = {collection_kind_name(invocation->kind), invocation->store, settings->key_path, settings->types,
-			.capacity = settings->capacity, .lan = settings->lan}};
+			.settings = setting_options_read(&settings->common.store)}};
 }
 
 int collection_create_run(const struct collection_invocation *invocation)
 {
-	const struct collection_settings *settings = invocation->settings;
 	const struct store_identity identity = collection_repair(invocation).store;
-	struct store_line line = store_line_new(&identity);
 
-	line.wan = settings->wan;
-	line.quota = settings->common.quota;
-	return placed_line_create(&settings->common, line, &settings->placement);
+	return placed_line_create(&invocation->settings->common, &identity, invocation->settings->push.if_absent);
 }
 
 static struct pool_spec placed_store(const struct collection_invocation *invocation)
@@ -38,15 +36,17 @@ int collection_destroy_run(const struct collection_invocation *invocation)
 	const struct collection_settings *settings = invocation->settings;
 	const struct pool_spec store = placed_store(invocation);
 
-	return placement_destroy(&settings->common, &store, settings->id, settings->placement.force);
+	return placement_destroy(&settings->common, &store, settings->id, settings->force);
+}
+
+int collection_edit_run(const struct collection_invocation *invocation)
+{
+	return store_edit(collection_repair(invocation));
 }
 
 int collection_scale_run(const struct collection_invocation *invocation)
 {
-	const struct collection_settings *settings = invocation->settings;
-	const struct pool_spec store = placed_store(invocation);
-
-	return placement_scale(&settings->common, &store, settings->id, settings->placement.replicas);
+	return store_edit_scale(collection_repair(invocation));
 }
 
 int collection_adopt_run(const struct collection_invocation *invocation)

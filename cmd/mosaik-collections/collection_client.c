@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/shared/options/printed.h"
+#include "cmd/shared/options/setting_options.h"
 #include "cmd/shared/session/refusal.h"
 
 #define READ_SIZE (64u * 1024)
@@ -91,7 +92,8 @@ struct remote *collection_find(const struct collection_invocation *invocation, s
 
 struct collection_shape collection_wanted(const struct collection_invocation *invocation)
 {
-	return collection_shape_of(invocation->kind, invocation->settings->types, invocation->settings->capacity);
+	return collection_shape_of(invocation->kind, invocation->settings->types,
+		setting_options_read(&invocation->settings->common.store).capacity);
 }
 
 struct verb_options collection_verb_options(const struct collection_settings *settings)

@@ -27,6 +27,8 @@ static const struct route {
 	[VERB_DO_SUBSET] = {collection_subset_run, false, false, false},
 	[VERB_DO_CREATE] = {collection_create_run, false, false, true},
 	[VERB_DO_DESTROY] = {collection_destroy_run, false, false, true},
+	[VERB_DO_INFO] = {collection_info_run, false, false, true},
+	[VERB_DO_EDIT] = {collection_edit_run, false, false, true},
 	[VERB_DO_SCALE] = {collection_scale_run, false, false, true},
 	[VERB_DO_ADOPT] = {collection_adopt_run, false, false, true},
 	[VERB_DO_SERVE] = {collection_serve_run, true, false, false},
@@ -89,9 +91,13 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 		usage_error("%s takes only one --prefix; run it once for each prefix", verb->row.name);
 	if (verb_push_conflict(&settings->push))
 		usage_error("%s", verb_push_conflict(&settings->push));
+	/* `del - -0` would take every field for a key. */
+	if (settings->common.null && !wanted && strcmp(verb->row.name, "ls") == 0 && collection_has(kind, PART_KEY) &&
+		collection_has(kind, PART_VALUE))
+		usage_error("with -0, a NUL ends each field, so ls needs its columns: add '-o key' or '-o key,value', or use -j");
 	if (settings->expect > 9)
 		usage_error("--expect: a store can be bootstrapped with at most 9 replicas");
-	if (!wanted || verb->action == VERB_DO_STATUS || verb->action == VERB_DO_MEMBERS)
+	if (!wanted || verb->action == VERB_DO_STATUS || verb->action == VERB_DO_MEMBERS || verb->action == VERB_DO_INFO)
 		return;
 	if (!(watches ? change_columns_read : verb_columns_read)(kind, wanted, &settings->columns, problem))
 		usage_error("%s", problem);
@@ -220,6 +226,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		.subcommand_size = sizeof(struct verb),
 		.notes = collection_help_notes,
 		.common = "network network-file peer tag identity ticket raw-ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
+		.kinds = collection_kind_name(program->kind),
 		.framings = FRAMINGS,
 	};
 	static char min_version[] = "--min-version";

@@ -8,6 +8,7 @@ const struct help_note collection_help_notes[] = {
 	{"vec", "tail", "--follow", "keep printing values as they are appended"},
 	{"pqueue", "work", "--count", "exit after N attempts"},
 	{"pqueue", "take work", "--retry", "allow N+1 attempts per job; prefer --attempts"},
+	{NULL, "create", "--if-absent", "accept an existing store with other limits"},
 	{NULL, "watch", "--from VERSION", "start at this version, or after a cursor"},
 	{.subcommands = NULL},
 };

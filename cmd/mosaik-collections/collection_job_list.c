@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/verbs/job_text.h"
 #include "cmd/shared/values/values.h"
@@ -13,15 +14,13 @@ struct job_list {
 	struct collection_pages pages;
 	struct verb_options options;
 	struct buffer output;
-	size_t split_keys; /* that were left out */
+	size_t split_entries; /* that were left out */
 };
 
 static void put_field(struct job_list *list, enum type type, struct bytes value, const char *separator)
 {
-	bool has_nul = list->options.form == VERB_NUL;
-
-	(has_nul ? type_print : values_field)(type, value, &list->output);
-	buffer_append(&list->output, bytes_of(has_nul ? "" : separator, 1));
+	values_field(type, value, &list->output);
+	buffer_append(&list->output, bytes_of_text(separator));
 }
 
 static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
@@ -32,8 +31,8 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	if (list->options.columns.count > 0) {
 		const struct verb_call call = {.shape = &list->shape, .options = &list->options};
 
-		if (verb_splits_key(&call, part[PART_KEY]))
-			list->split_keys++;
+		if (verb_splits_entry(&call, part))
+			list->split_entries++;
 		else
 			verb_show_entry(&call, index, part, output);
 		return;
@@ -81,8 +80,8 @@ int collection_held_run(const struct collection_invocation *invocation)
 		verb_show_count(&(struct verb_call){.options = &list.options}, list.pages.index, &list.output);
 	if (status == EXIT_NO)
 		status = collection_check_torn(&list.shape, list.pages.first, list.pages.last);
-	if (status == EXIT_YES && list.split_keys > 0) {
-		report("refused", NULL, VERB_SPLIT_KEY);
+	if (status == EXIT_YES && list.split_entries > 0) {
+		report("refused", NULL, VERB_SPLIT_ENTRY);
 		status = EXIT_DATA;
 	}
 	status = collection_end(remote, &list.output, status);
@@ -92,7 +91,7 @@ int collection_held_run(const struct collection_invocation *invocation)
 }
 
 void collection_explain_full(struct remote *remote, const struct collection_settings *settings,
-	const struct collection_shape *shape)
+	const struct collection_shape *shape, uint64_t refused)
 {
 	struct collection_pages pages = {.shape = shape, .list = PAGES_FAILED, .last_list = PAGES_FAILED, .entry = skip_job};
 
@@ -102,4 +101,5 @@ void collection_explain_full(struct remote *remote, const struct collection_sett
 			"the queue is full: %s%" PRIu64 " failed job%s toward its --capacity; see 'ls --failed' and 'rm'",
 			pages.resumes ? "at least " : "", pages.index, pages.index == 1 ? " counts" : "s count");
 	pages_fini(&pages);
+	limit_advice_print_capacity(remote, &settings->push, refused);
 }

@@ -1,7 +1,7 @@
 /*
  * collection_load.c - loads entries from stdin into a store (collection_input.h). They replace existing entries; a vec appends
- * them. `put STORE -` is an alias. `add`, `rm` and `del STORE -` work the same way, but each record is a key, written as on the
- * command line.
+ * them, and a pqueue treats them as `push` does. `put STORE -` is an alias. `add`, `rm` and `del STORE -` work the same way,
+ * but each record is a key, written as on the command line.
  *
  *     lines -> entries -> batches of BATCH_BYTES -> commands, pipelined up to the member's limit -> results
  *
@@ -16,8 +16,10 @@
 
 #include "client/group/write_pipeline.h"
 #include "cmd/mosaik-collections/job_report.h"
+#include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/collection_input.h"
+#include "core/wire/skill.h"
 #include "stores/collections/cell_wire.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
@@ -55,6 +57,7 @@ struct loader {
 	batch_encoder *encode;
 	struct write_pipeline pipeline;
 	uint64_t refused;            /* entries that a full queue rejected */
+	uint64_t differing;          /* jobs whose keys are in the queue with other values */
 	unsigned conditions;         /* enum pqueue_condition */
 	uint64_t leased;             /* keys that were skipped */
 	struct entry_state state;    /* of the entry in `part` */
@@ -150,10 +153,13 @@ static void stop_reading(struct loader *loader, int status)
 static int report_load_failure(const struct loader *loader, enum error reason)
 {
 	bool appends = loader->shape.kind == COLLECTION_VEC || (loader->shape.kind == COLLECTION_PQUEUE && !loader->removes);
+	int status = write_pipeline_last(&loader->pipeline, WRITE_STORED) == 0
+		? remote_outcome(loader->remote, reason)
+		: remote_partial_outcome(loader->remote, reason, !appends);
 
-	if (write_pipeline_last(&loader->pipeline, WRITE_STORED) == 0)
-		return remote_outcome(loader->remote, reason);
-	return remote_partial_outcome(loader->remote, reason, !appends);
+	if (reason == ERROR_NO_CAPACITY)
+		limit_advice_print_quota(loader->remote, GROUP_COMMAND_MAX);
+	return status;
 }
 
 static bool has_ttl(const struct loader *loader)
@@ -218,7 +224,7 @@ static bool batch_entry(struct loader *loader)
 		return false;
 	add_entry(loader);
 	if (is_single(loader) || has_ttl(loader) || loader->sequence.size >= BATCH_BYTES ||
-		(loader->shape.capacity > 0 && loader->entries == PQUEUE_NAMED_MAX))
+		(loader->shape.kind == COLLECTION_PQUEUE && loader->entries == PQUEUE_NAMED_MAX))
 		return send_batch(loader);
 	return true;
 }
@@ -261,8 +267,9 @@ static void count_jobs(struct loader *loader, uint64_t sent, const struct result
 	struct pqueue_report pushed = {.stored = result->count};
 
 	(void)pqueue_report_read(result, &pushed);
-	if (pushed.stored + pushed.skipped < sent)
-		loader->refused += sent - pushed.stored - pushed.skipped;
+	loader->differing += pushed.differing;
+	if (pushed.stored + pushed.skipped + pushed.differing < sent)
+		loader->refused += sent - pushed.stored - pushed.skipped - pushed.differing;
 	job_report_refusals(&loader->shape, result);
 	job_report_evictions(&loader->shape, result);
 }
@@ -278,7 +285,7 @@ static enum error check_result(struct loader *loader, const struct client_fact *
 		stop_reading(loader, remote_malformed());
 		return ERROR_INDETERMINATE;
 	}
-	if (result.outcome == OUTCOME_MISMATCH) {
+	if (result.outcome == OUTCOME_MISMATCH && !pushes) {
 		report("set-before", NULL, "%s '%s' is already set", collection_kind_name(loader->shape.kind),
 			loader->invocation->store);
 		stop_reading(loader, EXIT_NO);
@@ -306,6 +313,26 @@ static int await_leader(struct remote *remote)
 	enum error error = remote_ask(remote, &(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG}, &answer);
 
 	return error == OK ? EXIT_YES : remote_outcome(remote, error);
+}
+
+/* Until the upgrade from 0.7 has ended, a queue refuses PQUEUE_ABSENT_OR_EQUAL. A push without jobs finds that out. */
+static int compare_jobs(struct loader *loader)
+{
+	struct buffer nothing = {0}, probe = {0};
+	struct client_fact answer;
+	enum error error;
+
+	if (!remote_has_capabilities(loader->remote, SKILL_V0_8))
+		return EXIT_YES;
+	pqueue_push_many(&nothing, bytes_of(NULL, 0));
+	pqueue_push_with(&probe, PQUEUE_ABSENT_OR_EQUAL, buffer_bytes(&nothing));
+	error = remote_ask(loader->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&probe)},
+		&answer);
+	buffer_fini(&nothing);
+	buffer_fini(&probe);
+	if (error == OK)
+		loader->conditions |= PQUEUE_ABSENT_OR_EQUAL;
+	return error == OK || error == ERROR_OLDER_MEMBER ? EXIT_YES : remote_outcome(loader->remote, error);
 }
 
 static int load(struct loader *loader)
@@ -347,8 +374,8 @@ static void put_range(const struct loader *loader, const struct write_range *ran
 		range->first, range->last, (loader->removes ? removed : stored)[range->outcome],
 		collection_kind_name(loader->shape.kind), loader->invocation->store);
 	buffer_append(text, bytes_of_text(clause));
-	if (range->outcome == WRITE_STORED && loader->refused > 0)
-		buffer_append(text, bytes_of_text(", except those that the full queue refused"));
+	if (range->outcome == WRITE_STORED && loader->refused + loader->differing > 0)
+		buffer_append(text, bytes_of_text(", except those that the queue refused"));
 }
 
 static void report_progress(const struct loader *loader)
@@ -379,6 +406,30 @@ static void report_progress(const struct loader *loader)
 	buffer_fini(&text);
 }
 
+/* Reports the entries that were not stored, and returns the exit status. */
+static int report_result(const struct loader *loader, int status)
+{
+	const struct collection_settings *settings = loader->invocation->settings;
+
+	if (loader->leased > 0)
+		warn("skipped %" PRIu64 " key%s written with --while: a lease cannot be loaded", loader->leased,
+			loader->leased == 1 ? "" : "s");
+	if (loader->differing > 0)
+		report("exists", NULL,
+			"%" PRIu64 " entries were not stored: jobs with their keys have other values; "
+			"use --replace to overwrite them, or 'add' for unique keys",
+			loader->differing);
+	if (loader->refused > 0)
+		report("full", NULL, "%" PRIu64 " entries were not stored: the queue is full", loader->refused);
+	if (status != EXIT_YES) {
+		report_progress(loader);
+		return status;
+	}
+	if (loader->refused > 0)
+		collection_explain_full(loader->remote, settings, &loader->shape, loader->refused);
+	return loader->refused + loader->differing > 0 ? EXIT_NO : EXIT_YES;
+}
+
 int collection_load_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
@@ -397,9 +448,12 @@ int collection_load_run(const struct collection_invocation *invocation)
 	loader.removes = loader.has_keys && strcmp(invocation->verb, "add") != 0;
 	loader.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &loader.shape);
-	if (invocation->kind == COLLECTION_PQUEUE && !loader.removes)
-		loader.conditions = verb_conditions(&options);
 	status = await_leader(loader.remote);
+	if (status == EXIT_YES && invocation->kind == COLLECTION_PQUEUE && !loader.removes) {
+		loader.conditions = verb_conditions(&options);
+		if (!settings->push.replace && !settings->push.if_absent)
+			status = compare_jobs(&loader);
+	}
 	if (status == EXIT_YES) {
 		loader.input = collection_input_open(
 			&(struct collection_input_options){.loop = runtime_loop(remote_runtime(loader.remote)),
@@ -410,18 +464,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 		status = load(&loader);
 		if (status == EXIT_YES)
 			collection_input_summarize(loader.input);
-		if (loader.leased > 0)
-			warn("skipped %" PRIu64 " key%s written with --while: a lease cannot be loaded", loader.leased,
-				loader.leased == 1 ? "" : "s");
-		if (loader.refused > 0)
-			report("full", NULL, "%" PRIu64 " entries were not stored: the queue is full%s", loader.refused,
-				settings->push.evict ? ", and their priorities are too low" : job_report_hint(&settings->push));
-		if (status != EXIT_YES) {
-			report_progress(&loader);
-		} else if (loader.refused > 0) {
-			collection_explain_full(loader.remote, invocation->settings, &loader.shape);
-			status = EXIT_NO;
-		}
+		status = report_result(&loader, status);
 		collection_input_close(loader.input);
 	}
 	status = remote_free(loader.remote, status);

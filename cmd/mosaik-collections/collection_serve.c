@@ -65,7 +65,6 @@ static void add_store(struct host_loop *loop, const struct collection_invocation
 			"serve each with its own key", invocation->store, store, settings->key_path);
 	line = store_line_new(&identity);
 	refusal_require(&settings->common, ACCESS_SERVE, &(struct access_target){identity.kind, store});
-	line.wan = settings->wan;
 	line.expect = (uint8_t)settings->expect;
 	line.join_only = settings->vote.never;
 	host_loop_add(loop, line);

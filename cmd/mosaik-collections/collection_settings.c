@@ -16,18 +16,18 @@ static const struct option_row rows[] = {
 	{0, "in-memory", OPTION_FLAG, FIELD(vote.in_memory, bool), NULL, "MOSAIK_IN_MEMORY",
 		"keep the store only in memory; --data wins"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new store with N replicas"},
-	{0, "replicas", OPTION_POSITIVE, FIELD(placement.replicas, uint64_t), "N", NULL, "place 1, 3 or 5 replicas"},
-	{0, "on", OPTION_TEXT, FIELD(placement.tag, const char *), "TAG", NULL, "use only hosts with this tag"},
-	{0, "force", OPTION_FLAG, FIELD(placement.force, bool), NULL, NULL, "also delete its data"},
+	{.name = "replicas"},
+	{.name = "on"},
+	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "also delete its data"},
 	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a stop (default with --data)"},
 	{0, "leave", OPTION_FLAG, FIELD(vote.leaves, bool), NULL, NULL, "give up the vote at a clean stop"},
 	{0, "reader", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "run a read-only replica, which never votes"},
-	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "limit the queue to N entries"},
-	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{.name = "capacity"},
+	{.name = "lan"},
 	{0, "memory-limit", OPTION_LIMIT, FIELD(common.memory_limit, uint64_t), "SIZE", NULL,
 		"assume this memory limit, or none"},
-	{0, "quota", OPTION_LIMIT, FIELD(common.quota, uint64_t), "SIZE", NULL, "refuse writes that grow a store beyond SIZE"},
-	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{.name = "quota"},
+	{.name = "wan"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the store whose id starts with ID"},
 	{0, "new-key", OPTION_TEXT, FIELD(new_key, const char *), "FILE", NULL,
 		"replace the lost node key with the one in FILE"},
@@ -102,7 +102,7 @@ void collection_settings_rows(enum collection_kind kind, struct option_row *out)
 	size_t count = 0;
 
 	for (size_t i = 0; i < ROWS; i++)
-		if (is_used(kind, rows[i].name))
+		if (option_is_setting(&rows[i]) || is_used(kind, rows[i].name))
 			out[count++] = rows[i];
 	out[count] = (struct option_row){.name = NULL};
 }

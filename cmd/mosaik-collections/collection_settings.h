@@ -37,12 +37,9 @@ struct collection_settings {
 	/* serve */
 	const char *data;              /* NULL: in memory */
 	uint64_t expect;
-	uint64_t capacity;             /* pqueue; 0: no limit */
 	struct vote_settings vote;
-	struct placement_settings placement;
-	bool lan;
+	bool force;                    /* destroy */
 	const char *new_key;           /* recover */
-	bool wan;
 	bool from_survivors;           /* recover */
 	const char *discard;           /* resolve; this and the next two: NULL if not given */
 	const char *history;           /* dump, status, members */

@@ -9,6 +9,7 @@
 
 #include "core/base/check.h"
 #include "cmd/mosaik-collections/job_report.h"
+#include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/lease/job_claim.h"
 #include "cmd/shared/values/values.h"
@@ -104,7 +105,7 @@ static void report_refusal(struct remote *remote, const struct collection_settin
 
 	report(word, NULL, "%s", text);
 	if (call->outcome == OUTCOME_FULL)
-		collection_explain_full(remote, settings, call->shape);
+		collection_explain_full(remote, settings, call->shape, 1);
 }
 
 /* Like show_answer, but follows up the two refusals of a pqueue that need further requests. */
@@ -157,6 +158,8 @@ static int run_call(struct remote *remote, const struct collection_settings *set
 			last = EXIT_DATA;
 		} else if ((error = remote_ask(remote, &request, &answer)) != OK) {
 			last = error == ERROR_OLDER_MEMBER && verb_fall_back(call) ? EXIT_YES : remote_outcome(remote, error);
+			if (error == ERROR_NO_CAPACITY && verb_proposes(call))
+				limit_advice_print_quota(remote, text.size);
 		} else {
 			first_version = call->pages.resumes ? first_version : answer.position;
 			version = answer.position;
@@ -216,6 +219,14 @@ static struct remote *find_store(const struct collection_invocation *invocation,
 	return remote;
 }
 
+static const char *operand_hint(enum collection_kind kind, const struct verb *verb)
+{
+	if (options_has_word("del rm", verb->row.name))
+		return "to delete the whole store, use 'destroy STORE'";
+	return kind == COLLECTION_PQUEUE ? "'create STORE' creates a queue, and 'work STORE -- CMD' runs the jobs"
+					 : "'create STORE' creates a store";
+}
+
 int collection_verb_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
@@ -235,14 +246,15 @@ int collection_verb_run(const struct collection_invocation *invocation)
 
 	ASSERT(verb);
 	if (!verb_takes(verb, call.count))
-		usage_error("%s takes STORE%s%s; 'serve STORE --data DIR' must be running%s", verb->row.name,
-			*verb->usage ? " " : "", verb->usage,
-			invocation->kind == COLLECTION_PQUEUE ? ", and 'work STORE -- CMD' runs the jobs" : "");
+		usage_error("%s takes STORE%s%s; %s", verb->row.name, *verb->usage ? " " : "", verb->usage,
+			operand_hint(invocation->kind, verb));
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {
 		char limit[VALUES_LIMIT_SIZE];
 
+		if (settings->common.null && verb->shown == SHOWN_NOTHING)
+			usage_error("stdin is one value, so -0 does not apply; load reads several entries");
 		collection_require(invocation, verb->writes);
 		values_limit(invocation->kind, limit);
 		if (!collection_read_stdin(GROUP_COMMAND_MAX, &input))

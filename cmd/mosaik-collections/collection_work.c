@@ -133,7 +133,7 @@ static const char *cause_of(enum error reason)
 {
 	switch ((int)reason) {
 	case ERROR_NOT_ALLOWED:
-		return "the replica is read-only or is being drained";
+		return "the replica is read-only";
 	case ERROR_INDETERMINATE:
 		return "the replica did not answer";
 	case ERROR_NOT_LEADER:

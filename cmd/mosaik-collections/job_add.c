@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "cmd/mosaik-collections/job_report.h"
+#include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/field.h"
 #include "cmd/shared/stdio/text_feed.h"
@@ -56,8 +57,7 @@ static int on_result(struct job_adder *adder, struct bytes answer)
 	buffer_fini(&keys);
 	if (status != EXIT_YES || added.stored == adder->jobs)
 		return status;
-	report("full", NULL, "the queue is full: line %" PRIu64 " was refused%s", adder->line_of[added.stored],
-		job_report_hint(&adder->options.push));
+	report("full", NULL, "the queue is full: line %" PRIu64 " was refused", adder->line_of[added.stored]);
 	return EXIT_NO;
 }
 
@@ -88,6 +88,8 @@ static int send_batch(struct job_adder *adder)
 	if (answer.reason == ERROR_TIMEOUT || answer.reason == ERROR_INDETERMINATE)
 		adder->unknown_until = adder->line_of[adder->jobs - 1];
 	status = error == OK ? on_result(adder, answer.bytes) : on_failure(adder, error);
+	if (error == ERROR_NO_CAPACITY)
+		limit_advice_print_quota(adder->remote, command.size);
 	buffer_fini(&command);
 	buffer_clear(&adder->batch);
 	adder->jobs = 0;
@@ -142,7 +144,7 @@ static enum feed_status read_value(struct job_adder *adder)
 
 static bool has_room(const struct job_adder *adder)
 {
-	return adder->jobs < (adder->shape.capacity > 0 ? PQUEUE_NAMED_MAX : BATCH_JOBS) &&
+	return adder->jobs < (adder->options.push.evict ? PQUEUE_NAMED_MAX : BATCH_JOBS) &&
 		adder->priority.size + adder->batch.size + adder->value.size <= BATCH_BYTES;
 }
 
@@ -226,7 +228,7 @@ int collection_add_run(const struct collection_invocation *invocation)
 			adder.lines = text_feed_open(loop, TEXT_LINES, GROUP_COMMAND_MAX);
 		status = add_all(&adder);
 		if (status == EXIT_NO)
-			collection_explain_full(adder.remote, settings, &adder.shape);
+			collection_explain_full(adder.remote, settings, &adder.shape, 1);
 		if (status != EXIT_YES)
 			report_progress(&adder);
 		feed_close(adder.records);

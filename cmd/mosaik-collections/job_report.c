@@ -18,7 +18,7 @@ static void warn_of_job(const char *fate, enum type type, struct bytes key)
 
 	type_print(type_holds(type, key) ? type : TYPE_BYTES, key, &text);
 	values_quote(buffer_bytes(&text), shown);
-	warn("the queue is full: %s job '%s'", fate, shown);
+	warn("%s job '%s'", fate, shown);
 	buffer_fini(&text);
 }
 
@@ -29,7 +29,7 @@ void job_report_evictions(const struct collection_shape *shape, const struct res
 
 	(void)pqueue_report_read(result, &report);
 	for (; report.evicted > 0 && sequence_next(&report.names, &key); report.evicted--)
-		warn_of_job("evicted", shape->type[PART_KEY], key);
+		warn_of_job("the queue is full: evicted", shape->type[PART_KEY], key);
 	if (report.evicted > 0)
 		warn("the queue is full: evicted %" PRIu64 " more jobs", report.evicted);
 }
@@ -42,7 +42,8 @@ void job_report_refusals(const struct collection_shape *shape, const struct resu
 	(void)pqueue_report_read(result, &report);
 	for (uint64_t i = 0; sequence_next(&report.names, &key); i++)
 		if (i >= report.evicted)
-			warn_of_job("refused", shape->type[PART_KEY], key);
+			warn_of_job(report.differing > 0 ? "refused" : "the queue is full: refused", shape->type[PART_KEY],
+				key);
 }
 
 void job_report_answer(const struct verb_call *call, struct bytes answer)
@@ -53,16 +54,10 @@ void job_report_answer(const struct verb_call *call, struct bytes answer)
 		job_report_evictions(call->shape, &result);
 }
 
-const char *job_report_hint(const struct push_conditions *push)
-{
-	return push->evict || push->no_evict ? "" : "; --evict would remove the ready job with the lowest priority";
-}
-
 const char *job_report_refusal(const struct verb_call *call, char text[VALUES_PROBLEM_SIZE])
 {
 	if (call->outcome == OUTCOME_FULL) {
-		snprintf(text, VALUES_PROBLEM_SIZE, "the queue is full, so the job was not stored%s",
-			job_report_hint(&call->options->push));
+		snprintf(text, VALUES_PROBLEM_SIZE, "the queue is full, so the job was not stored");
 		return "full";
 	}
 	snprintf(text, VALUES_PROBLEM_SIZE,

@@ -10,10 +10,8 @@
 void job_report_evictions(const struct collection_shape *shape, const struct result *result);
 /* The same for the last answer to a verb, if the verb pushes or adds a job. */
 void job_report_answer(const struct verb_call *call, struct bytes answer);
-/* Warns of each job of a batch that a full queue has refused. */
+/* Warns of each job of a batch that the queue has refused, if the result names it. */
 void job_report_refusals(const struct collection_shape *shape, const struct result *result);
-/* Returns the end of a message about a full queue, which names the option that would have stored the job; it may be empty. */
-const char *job_report_hint(const struct push_conditions *push);
 /* Explains why a verb that pushes or adds a job has ended with EXIT_NO. Returns the word of the error. */
 const char *job_report_refusal(const struct verb_call *call, char text[VALUES_PROBLEM_SIZE]);
 

@@ -102,9 +102,13 @@ static void complain(struct serve_lines *lines, const struct line *line, const c
 
 static void complain_of_job(struct serve_lines *lines, const struct line *line)
 {
+	const struct push_conditions *push = &line->call.options->push;
 	char text[VALUES_PROBLEM_SIZE];
 
 	(void)job_report_refusal(&line->call, text);
+	if (line->call.outcome == OUTCOME_FULL && !push->evict && !push->no_evict)
+		snprintf(text + strlen(text), sizeof text - strlen(text),
+			"; 'edit' raises its capacity, and a queue that is not above it accepts --evict");
 	complain(lines, line, text);
 }
 

@@ -11,7 +11,7 @@ typedef int collection_run(const struct collection_invocation *invocation);
 
 collection_run collection_create_run;
 collection_run collection_destroy_run;
-collection_run collection_scale_run;
+collection_run collection_info_run, collection_edit_run, collection_scale_run;
 collection_run collection_adopt_run;
 collection_run collection_serve_run;
 collection_run collection_recover_run;
@@ -43,6 +43,6 @@ struct repair collection_repair(const struct collection_invocation *invocation);
 
 /* After a full pqueue has refused a push: reports the failed jobs that occupy it, if there are any. */
 void collection_explain_full(struct remote *remote, const struct collection_settings *settings,
-	const struct collection_shape *shape);
+	const struct collection_shape *shape, uint64_t refused);
 
 #endif

@@ -2,11 +2,13 @@
 #include "cmd/mosaik-consume/replicated.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "cmd/shared/session/refusal.h"
 #include "mesh/discovery/pool_note.h"
 #include "node/delivery.h"
 #include "node/node.h"
+#include "core/wire/advice.h"
 
 #define HAS_ONE_SOURCE "is replicated and has one source, so --producer and --min-producers do not apply"
 #define IDLE_RECHECK 1000 /* msec for records to arrive after the check of --idle */
@@ -16,16 +18,6 @@ static void refuse_option(struct consume *consume, const struct consume_source *
 {
 	report("usage", NULL, "stream '%s' %s", source->name, why);
 	consume_finish(consume, EXIT_USAGE);
-}
-
-static void note_group(const struct consume *consume, struct consume_source *source, const struct id *replica)
-{
-	const struct catalog_peer *peer = catalog_find(node_catalog(consume_node(consume)), replica);
-	struct replica_note note;
-	struct id stream;
-
-	if (peer && id_from_text(source->name, &stream) == OK && replica_note_read(&peer->entry->card, &stream, &note))
-		source->group = note.group;
 }
 
 static bool is_destroyed(const struct consume *consume, const struct consume_source *source)
@@ -50,11 +42,11 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		     " on may differ from those that were read, and are delivered again",
 			source->name, fact->sequence);
 	if (!id_is_zero(&source->replicated) && !id_equal(&source->replicated, &fact->peer)) {
-		report("ambiguous", NULL, "stream '%s' exists twice; stop the replicas of one", source->name);
+		report("ambiguous", NULL, "stream '%s' exists twice; 'mosaik status' shows how to remove one", source->name);
 		consume_finish(consume, EXIT_UNAVAILABLE);
 	}
 	source->replicated = fact->peer;
-	note_group(consume, source, &fact->replica);
+	replica_note_find_group(node_catalog(consume_node(consume)), &fact->replica, source->name, &source->group);
 	replicated_restart_idle(consume, runtime_now(consume->session.runtime));
 	source->leader = LEADER_CONNECTED;
 }
@@ -81,11 +73,13 @@ static void on_lost(struct consume *consume, struct consume_source *source, cons
 static void on_damaged(struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
 {
 	uint64_t end = fact->sequence + fact->count;
+	char offset[sizeof "18446744073709551615"];
 
+	snprintf(offset, sizeof offset, "%" PRIu64, end);
 	report("damaged", NULL,
 		"records %" PRIu64 " to %" PRIu64 " of stream '%s' are damaged on every replica; "
-		"'mosaik-stream trim %s %" PRIu64 "' deletes them and all earlier records",
-		fact->sequence, end - 1, source->name, source->name, end);
+		"%s deletes them and all earlier records",
+		fact->sequence, end - 1, source->name, ADVICE("mosaik-stream trim %s %s", source->name, offset));
 	consume_finish(consume, EXIT_DATA);
 }
 

@@ -12,13 +12,10 @@
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_expiry.h"
-#include "stores/pool/pool_record.h"
 #include "stores/values/document.h"
 
 #define WAIT_MAX 600000 /* msec */
 #define ELEMENTS_MAX 65536
-#define OFFSET_MAX (UINT64_C(1) << 53)
-#define QUOTA_MIN 65536 /* bytes, as for --quota */
 #define BASE64_SUFFIX "_b64"
 
 static const struct api_rule rules[API_MEMBERS] = {
@@ -58,32 +55,24 @@ static const struct api_rule rules[API_MEMBERS] = {
 	[API_DATA] = {"data", SYNTAX_DATA, 0, 0},
 	[API_RECORDS] = {"records", SYNTAX_DATA_ARRAY, 1, ELEMENTS_MAX},
 	[API_PUBLISHER] = {"publisher", SYNTAX_TEXT, 0, 0},
-	[API_NUMBER] = {"number", SYNTAX_NUMBER, 0, OFFSET_MAX},
-	[API_AFTER] = {"after", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_NUMBER] = {"number", SYNTAX_NUMBER, 0, API_NUMBER_MAX},
+	[API_AFTER] = {"after", SYNTAX_NUMBER, 0, API_NUMBER_MAX},
 	[API_AS] = {"as", SYNTAX_TEXT, 0, 0},
 	[API_NUMBER_BY] = {"number_by", SYNTAX_TEXT, 0, 0},
 	[API_AFTER_MARK] = {"after_mark", SYNTAX_NUMBER, 0, INT64_MAX},
 	[API_NO_COMPRESS] = {"no_compress", SYNTAX_FLAG, 1, 1},
-	[API_FROM_OFFSET] = {"from", SYNTAX_POSITION, 0, OFFSET_MAX},
-	[API_TO_OFFSET] = {"to", SYNTAX_POSITION, 0, OFFSET_MAX},
+	[API_FROM_OFFSET] = {"from", SYNTAX_POSITION, 0, API_NUMBER_MAX},
+	[API_TO_OFFSET] = {"to", SYNTAX_POSITION, 0, API_NUMBER_MAX},
 	[API_WHERE] = {"where", SYNTAX_ARRAY, 0, ELEMENTS_MAX},
 	[API_RUN] = {"run", SYNTAX_NUMBER, 1, UINT64_MAX},
-	[API_COUNT] = {"count", SYNTAX_NUMBER, 1, OFFSET_MAX},
+	[API_COUNT] = {"count", SYNTAX_NUMBER, 1, API_NUMBER_MAX},
 	[API_TAKEN] = {"taken", SYNTAX_FLAG, 1, 1},
 	[API_FAILED] = {"failed", SYNTAX_FLAG, 1, 1},
 	[API_ALL] = {"all", SYNTAX_FLAG, 1, 1},
 	[API_LEASE_TTL] = {"ttl", SYNTAX_DURATION, LEASE_LENGTH_MIN, LEASE_LENGTH_MAX},
-	[API_REVISION] = {"revision", SYNTAX_NUMBER, 0, OFFSET_MAX},
-	[API_IF_REVISION] = {"if_revision", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_REVISION] = {"revision", SYNTAX_NUMBER, 0, API_NUMBER_MAX},
+	[API_IF_REVISION] = {"if_revision", SYNTAX_NUMBER, 0, API_NUMBER_MAX},
 	[API_REVISIONS] = {"revisions", SYNTAX_FLAG, 1, 1},
-	[API_TYPES] = {"types", SYNTAX_TEXT, 0, 0},
-	[API_CAPACITY] = {"capacity", SYNTAX_NUMBER, 1, OFFSET_MAX},
-	[API_QUOTA] = {"quota", SYNTAX_NUMBER, QUOTA_MIN, OFFSET_MAX},
-	[API_KEEP] = {"keep", SYNTAX_DURATION, 1, OFFSET_MAX},
-	[API_KEEP_BYTES] = {"keep_bytes", SYNTAX_NUMBER, 1, OFFSET_MAX},
-	[API_ATTEMPTS] = {"attempts", SYNTAX_NUMBER, 1, UINT32_MAX},
-	[API_REPLICAS] = {"replicas", SYNTAX_NUMBER, 1, POOL_REPLICAS_MAX},
-	[API_ON] = {"on", SYNTAX_TEXT, 0, 0},
 	[API_FORCE] = {"force", SYNTAX_FLAG, 1, 1},
 };
 
@@ -98,6 +87,7 @@ static const struct {
 	[SYNTAX_NUMBER] = {"a whole number that is not negative", ""},
 	[SYNTAX_DURATION] = {"a number of seconds, or a duration such as 250ms or 5m", " ms"},
 	[SYNTAX_POSITION] = {"a whole number that is not negative, or a string such as -10m", ""},
+	[SYNTAX_SETTING] = {"a number that is not negative, or a string without NUL", ""},
 };
 
 const struct api_rule *api_body_rule(enum api_member member)
@@ -105,8 +95,7 @@ const struct api_rule *api_body_rule(enum api_member member)
 	return &rules[member];
 }
 
-/* Appends a number of seconds without an exponent, or nothing for another value. Only 0 becomes 0. */
-static void put_decimal(struct bytes json, struct buffer *out)
+void api_body_put_seconds(struct bytes json, struct buffer *out)
 {
 	struct buffer stored = {0};
 	char text[32];
@@ -126,7 +115,7 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 	struct bytes rest = value->json, element;
 	msec duration;
 
-	if (syntax == SYNTAX_POSITION && value->json.data[0] == '"')
+	if ((syntax == SYNTAX_POSITION || syntax == SYNTAX_SETTING) && value->json.data[0] == '"')
 		syntax = SYNTAX_TEXT;
 	switch (syntax) {
 	case SYNTAX_DATA:
@@ -138,6 +127,8 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 		return value->json.data[0] == '[';
 	case SYNTAX_TEXT:
 		return document_text(value->json, scratch) && !text_has(buffer_bytes(scratch), '\0');
+	case SYNTAX_SETTING:
+		return text_span(&rest, TEXT_DIGITS).size > 0;
 	case SYNTAX_FLAG:
 		value->number = 1;
 		return text_is(value->json, "true");
@@ -152,7 +143,7 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 		break;
 	case SYNTAX_DURATION:
 		if (!document_text(value->json, scratch))
-			put_decimal(value->json, scratch);
+			api_body_put_seconds(value->json, scratch);
 		if (text_has(buffer_bytes(scratch), '\0'))
 			return false;
 		buffer_append(scratch, bytes_of("", 1));
@@ -183,20 +174,20 @@ static bool read_value(const struct api_rule *rule, struct api_value *value, str
 }
 
 /* Returns API_MEMBERS if no allowed member has this name. */
-static size_t find_member(struct bytes name, uint64_t allowed, bool *is_base64)
+static size_t find_member(const struct api_rule *table, struct bytes name, uint64_t allowed, bool *is_base64)
 {
 	const size_t suffix = strlen(BASE64_SUFFIX);
 
 	*is_base64 = name.size > suffix && text_ends_with(name, BASE64_SUFFIX);
 	name.size -= *is_base64 ? suffix : 0;
 	for (size_t i = 0; i < API_MEMBERS; i++)
-		if ((allowed & API_BIT(i)) && text_is(name, rules[i].name) &&
-			(!*is_base64 || rules[i].syntax <= SYNTAX_DATA_ARRAY))
+		if ((allowed & API_BIT(i)) && text_is(name, table[i].name) &&
+			(!*is_base64 || table[i].syntax <= SYNTAX_DATA_ARRAY))
 			return i;
 	return API_MEMBERS;
 }
 
-static bool refuse_unknown(struct bytes name, uint64_t allowed, struct api_error *error)
+static bool refuse_unknown(const struct api_rule *table, struct bytes name, uint64_t allowed, struct api_error *error)
 {
 	char shown[VALUES_SHOWN_SIZE];
 	struct buffer names = {0};
@@ -205,7 +196,7 @@ static bool refuse_unknown(struct bytes name, uint64_t allowed, struct api_error
 		if (!(allowed & API_BIT(i)))
 			continue;
 		buffer_append(&names, bytes_of_text(names.size > 0 ? ", " : ""));
-		buffer_append(&names, bytes_of_text(rules[i].name));
+		buffer_append(&names, bytes_of_text(table[i].name));
 	}
 	buffer_append(&names, bytes_of("", 1));
 	values_quote(name, shown);
@@ -214,7 +205,8 @@ static bool refuse_unknown(struct bytes name, uint64_t allowed, struct api_error
 	return false;
 }
 
-bool api_body_read(struct bytes object, struct api_form form, struct api_value member[API_MEMBERS], struct api_error *error)
+bool api_body_read_by(const struct api_rule *table, struct bytes object, struct api_form form,
+	struct api_value member[API_MEMBERS], struct api_error *error)
 {
 	struct bytes name, json;
 	bool is_base64;
@@ -222,24 +214,30 @@ bool api_body_read(struct bytes object, struct api_form form, struct api_value m
 	if (object.data[0] != '{')
 		return api_fail(error, 400, "usage", "expected a JSON object");
 	while (document_next_member(&object, &name, &json)) {
-		size_t at = find_member(name, form.required | form.optional, &is_base64);
+		size_t at = find_member(table, name, form.required | form.optional, &is_base64);
 
 		if (at == API_MEMBERS)
-			return refuse_unknown(name, form.required | form.optional, error);
+			return refuse_unknown(table, name, form.required | form.optional, error);
 		/* null omits an option, but must not remove the condition of a write. */
-		if ((is_base64 || rules[at].syntax != SYNTAX_DATA) && at != API_IF_REVISION && text_is(json, "null"))
+		if ((is_base64 || table[at].syntax != SYNTAX_DATA) && &table[at] != &rules[API_IF_REVISION] &&
+			text_is(json, "null"))
 			continue;
 		if (member[at].name)
-			return api_fail(error, 400, "usage", "'%s' and '%s_b64' cannot be combined", rules[at].name,
-				rules[at].name);
+			return api_fail(error, 400, "usage", "'%s' and '%s_b64' cannot be combined", table[at].name,
+				table[at].name);
 		member[at] = (struct api_value){.json = json, .is_base64 = is_base64};
-		if (!read_value(&rules[at], &member[at], error))
+		if (!read_value(&table[at], &member[at], error))
 			return false;
 	}
 	for (size_t i = 0; i < API_MEMBERS; i++)
 		if ((form.required & API_BIT(i)) && !member[i].name)
-			return api_fail(error, 400, "usage", "the member '%s' is missing", rules[i].name);
+			return api_fail(error, 400, "usage", "the member '%s' is missing", table[i].name);
 	return true;
+}
+
+bool api_body_read(struct bytes object, struct api_form form, struct api_value member[API_MEMBERS], struct api_error *error)
+{
+	return api_body_read_by(rules, object, form, member, error);
 }
 
 bool api_body_has_either(const struct api_value member[API_MEMBERS], enum api_member a, enum api_member b,

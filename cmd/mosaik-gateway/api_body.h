@@ -62,19 +62,12 @@ enum api_member {
 	API_REVISION,
 	API_IF_REVISION,
 	API_REVISIONS,
-	API_TYPES,
-	API_CAPACITY,
-	API_QUOTA,
-	API_KEEP,
-	API_KEEP_BYTES,
-	API_ATTEMPTS,
-	API_REPLICAS,
-	API_ON,
 	API_FORCE,
 	API_MEMBERS,
 };
 _Static_assert(API_MEMBERS <= 64, "a set of members is one word");
 #define API_BIT(member) (UINT64_C(1) << (member))
+#define API_NUMBER_MAX (UINT64_C(1) << 53) /* a double holds it exactly */
 #define API_STEP_OPS "is has absent revision put del"
 
 /* Only the store's types can decide whether data is valid. */
@@ -86,7 +79,8 @@ enum api_syntax {
 	SYNTAX_FLAG,
 	SYNTAX_NUMBER,
 	SYNTAX_DURATION,
-	SYNTAX_POSITION
+	SYNTAX_POSITION,
+	SYNTAX_SETTING /* a number or a string, which api_settings.h checks */
 };
 
 struct api_rule {
@@ -109,6 +103,11 @@ struct api_form {
 const struct api_rule *api_body_rule(enum api_member member);
 /* object: in the form of values/document.h. `member` must be zeroed. Returns false if the object does not have this form. */
 bool api_body_read(struct bytes object, struct api_form form, struct api_value member[API_MEMBERS], struct api_error *error);
+/* The same, where the bits of the form and the members index another table of rules. */
+bool api_body_read_by(const struct api_rule *table, struct bytes object, struct api_form form,
+	struct api_value member[API_MEMBERS], struct api_error *error);
+/* Appends a number of seconds without an exponent, or nothing for another value. Only 0 becomes 0. */
+void api_body_put_seconds(struct bytes json, struct buffer *out);
 /* Returns false unless exactly one of the two members is present. */
 bool api_body_has_either(const struct api_value member[API_MEMBERS], enum api_member a, enum api_member b,
 	struct api_error *error);

@@ -92,7 +92,7 @@ static void put_route(const char *kind, const struct api_route *route, struct bu
 	put_names(kind, id, route->summary ? route->summary : text, out);
 	if (route->form.required | route->form.optional) {
 		snprintf(text, sizeof text, "%c%sBody", toupper(id[0]), id + 1);
-		api_schema_put_request(text, route->form, schemas);
+		api_schema_put_request(text, route, schemas);
 		put_literal(out, "requestBody", route->form.required ? "{'required':true" : "{");
 		put_literal(out, "content", "{'" API_JSON_TYPE "':{");
 		api_schema_put_reference("schema", text, out);
@@ -120,7 +120,8 @@ void api_openapi_put(struct buffer *out)
 	put_literal(out, "components",
 		"{'securitySchemes':{'token':{'type':'http','scheme':'bearer'}},"
 		"'parameters':{'name':{'name':'name','in':'path','required':true,'schema':{'type':'string'}}},"
-		"'responses':{'Failure':{'description':'An error, a missing entry or a failed condition.',"
+		"'responses':{'Failure':{'description':'An error, a missing entry or a failed condition. "
+		"A store that does not exist gives 404 with no-store, and one that is down 503 with no-replica.',"
 		"'content':{'" API_ERROR_TYPE "':{'schema':{'$ref':'#/components/schemas/Problem'}}}}},'schemas':{");
 	buffer_append(out, buffer_bytes(&schemas));
 	api_schema_put_shared(out);

@@ -7,6 +7,7 @@
 
 #include "io/os/host.h"
 #include "mesh/discovery/card.h"
+#include "stores/pool/pool_settings.h"
 #include "stores/values/document.h"
 
 #define PREFIX "/v1/"
@@ -38,9 +39,12 @@ static bool read_verb(const char *name, struct api_request *request, struct api_
 		request->verb = route->verb;
 		request->action = route->action;
 		request->answer = route->answer;
-		request->writes = route->verb ? route->verb->writes
-					      : route->action != API_DO_WATCH && route->action != API_DO_READ &&
-				route->action != API_DO_INFO && route->action != API_DO_MARK;
+		request->writes = route->verb
+			? route->verb->writes
+			: route->action != API_DO_WATCH && route->action != API_DO_READ && route->action != API_DO_INFO &&
+				route->action != API_DO_STREAM_INFO && route->action != API_DO_MARK;
+		request->party = route->action == API_DO_CREATE || route->action == API_DO_DESTROY ? API_ASKS_REGISTRY
+												   : API_ASKS_TARGET;
 		*form = route->form;
 		return true;
 	}
@@ -121,6 +125,22 @@ static bool check_combinations(const struct api_request *request, struct api_for
 	return true;
 }
 
+static bool read_settings(struct api_request *request, struct api_form form, struct api_error *error)
+{
+	const char *kind = api_kind_name(request->kind);
+
+	if (!api_settings_read(buffer_bytes(&request->object), kind, form, &request->settings, error))
+		return false;
+	if (request->settings.given.named & store_settings_with(SETTING_IS_PLACED))
+		request->party = API_ASKS_REGISTRY;
+	if (request->action == API_DO_EDIT)
+		return request->settings.given.named != 0 ||
+			api_fail(error, 400, "usage", "'edit' needs at least one setting; \"none\" removes a limit");
+	const struct pool_spec spec = pool_settings_to_spec(kind, request->name, &request->settings.given);
+
+	return pool_spec_is_valid(&spec) || api_fail(error, 400, "route", "this name looks like a mistyped id");
+}
+
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error)
 {
 	const size_t mark = strlen(BYTE_ORDER_MARK);
@@ -134,6 +154,8 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		body = bytes_of(body.data + mark, body.size - mark);
 	if (!document_read_envelope(body.size > 0 ? body : bytes_of_text("{}"), &out->object, &fault))
 		return api_fail(error, 400, "json", "the body is not JSON in UTF-8: %s, at byte %zu", fault.what, fault.at);
+	if (out->action == API_DO_CREATE || out->action == API_DO_EDIT)
+		return read_settings(out, form, error);
 	if (!api_body_read(buffer_bytes(&out->object), form, out->member, error))
 		return false;
 	if (out->member[API_TAKEN].name || out->member[API_FAILED].name)
@@ -161,9 +183,9 @@ void api_request_fini(struct api_request *request)
 	request->selection.criteria = NULL;
 }
 
-bool api_request_places(const struct api_request *request)
+bool api_request_manages(const struct api_request *request)
 {
-	return request->action == API_DO_CREATE || request->action == API_DO_DESTROY;
+	return request->action == API_DO_CREATE || request->action == API_DO_EDIT || request->action == API_DO_DESTROY;
 }
 
 bool api_request_waits(const struct api_request *request)

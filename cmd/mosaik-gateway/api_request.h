@@ -7,8 +7,12 @@
 #include "cmd/mosaik-gateway/api_framing.h"
 #include "cmd/mosaik-gateway/api_route.h"
 #include "cmd/mosaik-gateway/api_selection.h"
+#include "cmd/mosaik-gateway/api_settings.h"
 
 #define API_NAME_MAX 128 /* bytes */
+
+/* The group to which a request is sent: the one in its path, or the registry of the pool. */
+enum api_party { API_ASKS_TARGET, API_ASKS_REGISTRY };
 
 struct api_request {
 	enum api_action action;
@@ -16,11 +20,13 @@ struct api_request {
 	char name[API_NAME_MAX + 1];
 	const struct verb *verb; /* NULL: the action is not in verbs.h */
 	bool writes;
+	enum api_party party; /* at present; see task_turn_to */
 	enum api_answer answer;
 	enum api_framing framing;
 	struct buffer object;
 	struct api_value member[API_MEMBERS];
 	struct api_selection selection; /* of API_DO_READ */
+	struct api_settings settings; /* of API_DO_CREATE and API_DO_EDIT, in place of `member` */
 };
 
 /* path: percent-encoded. An empty body means {}. *out needs api_request_fini, also if this returns false. */
@@ -28,7 +34,7 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 void api_request_select_json(struct api_request *request); /* sets `framing`; no effect on a watch */
 void api_request_fini(struct api_request *request);
 
-bool api_request_places(const struct api_request *request); /* `create` or `destroy` */
+bool api_request_manages(const struct api_request *request); /* `create`, `edit` or `destroy` */
 bool api_request_waits(const struct api_request *request); /* a watch, or a request with `wait` */
 bool api_request_needs_snapshot(const struct api_request *request); /* a list, or a `get` of several entries */
 

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "cmd/mosaik-gateway/api_settings.h"
 #include "cmd/shared/options/options.h"
 #include "mesh/discovery/group_name.h"
 
@@ -16,9 +17,7 @@
 #define FILTER_OPTIONS (API_BIT(API_PREFIX) | API_BIT(API_WHERE))
 #define RANGE_OPTIONS (API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_COUNT) | API_BIT(API_RUN))
 #define LEASE_OPTIONS (API_BIT(API_WAIT) | API_BIT(API_LEASE_TTL))
-#define PLACEMENT_OPTIONS (API_BIT(API_REPLICAS) | API_BIT(API_ON))
-#define STORE_OPTIONS (PLACEMENT_OPTIONS | API_BIT(API_TYPES) | API_BIT(API_QUOTA))
-#define CREATE_SUMMARY "Create the store in the pool. The gateway needs --allow-create."
+#define COLLECTIONS "map vec set cell once pqueue"
 #define WATCH_SUMMARY "Stream the changes, one per line, without end."
 #define RENEW_SUMMARY "Extend a lease by its length."
 
@@ -53,13 +52,14 @@ static const struct api_extra {
 		"Commit records."},
 	{"stream", "read", API_DO_READ, API_GIVES_RECORDS, {0, RANGE_OPTIONS | FILTER_OPTIONS | API_BIT(API_WAIT)},
 		"Read a range of records."},
-	{"stream", "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the retained offsets."},
+	{"stream", "info", API_DO_STREAM_INFO, API_GIVES_STREAM_INFO, {0, 0}, "Return the retained offsets and the settings."},
 	{"stream", "mark", API_DO_MARK, API_GIVES_MARK, {API_BIT(API_AS), 0}, "Return the highest number of a publisher."},
-	{"map vec set cell once", "create", API_DO_CREATE, API_GIVES_DONE, {0, STORE_OPTIONS}, CREATE_SUMMARY},
-	{"pqueue", "create", API_DO_CREATE, API_GIVES_DONE, {0, STORE_OPTIONS | API_BIT(API_CAPACITY)}, CREATE_SUMMARY},
-	{"stream", "create", API_DO_CREATE, API_GIVES_DONE,
-		{0, PLACEMENT_OPTIONS | API_BIT(API_KEEP) | API_BIT(API_KEEP_BYTES) | API_BIT(API_ATTEMPTS)}, CREATE_SUMMARY},
-	{"map vec set cell once pqueue stream", "destroy", API_DO_DESTROY, API_GIVES_DONE, {0, API_BIT(API_FORCE)},
+	{COLLECTIONS, "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the size and the settings."},
+	{COLLECTIONS " stream", "create", API_DO_CREATE, API_GIVES_DONE, {0, 0},
+		"Create the store in the pool. The gateway needs --allow-create."},
+	{COLLECTIONS " stream", "edit", API_DO_EDIT, API_GIVES_DONE, {0, 0},
+		"Change the given settings. The gateway needs --allow-create."},
+	{COLLECTIONS " stream", "destroy", API_DO_DESTROY, API_GIVES_DONE, {0, API_BIT(API_FORCE)},
 		"Delete a placed store. The gateway needs --allow-create."},
 };
 
@@ -142,6 +142,20 @@ static enum api_answer answer_of(unsigned kind, const struct verb *verb)
 	}
 }
 
+bool api_route_has_settings(const struct api_route *route)
+{
+	return route->action == API_DO_CREATE || route->action == API_DO_EDIT;
+}
+
+static struct api_route route_of(const char *kind, const struct api_extra *row)
+{
+	struct api_route route = {row->name, row->action, row->answer, row->form, row->summary, NULL};
+
+	if (api_route_has_settings(&route))
+		route.form = row->action == API_DO_CREATE ? api_settings_create_form(kind) : api_settings_edit_form(kind);
+	return route;
+}
+
 static void list_routes(unsigned kind, struct api_route out[ROUTES_MAX])
 {
 	const struct verb *verb;
@@ -155,7 +169,7 @@ static void list_routes(unsigned kind, struct api_route out[ROUTES_MAX])
 	}
 	for (const struct api_extra *row = extras; row < extras + sizeof extras / sizeof *extras; row++) {
 		if (options_has_word(row->kinds, api_kind_name(kind)))
-			out[count++] = (struct api_route){row->name, row->action, row->answer, row->form, row->summary, NULL};
+			out[count++] = route_of(api_kind_name(kind), row);
 		ASSERT(count < ROUTES_MAX);
 	}
 }

@@ -31,8 +31,10 @@ enum api_action {
 	API_DO_APPEND,
 	API_DO_READ,
 	API_DO_INFO,
+	API_DO_STREAM_INFO,
 	API_DO_MARK,
 	API_DO_CREATE,
+	API_DO_EDIT,
 	API_DO_DESTROY,
 	API_ACTIONS
 };
@@ -49,6 +51,7 @@ enum api_answer {
 	API_GIVES_LEASE,
 	API_GIVES_APPEND,
 	API_GIVES_INFO,
+	API_GIVES_STREAM_INFO,
 	API_GIVES_MARK,
 	API_GIVES_CHANGES, /* without end */
 	API_GIVES_ENTRIES, /* this and the following are lists */
@@ -61,13 +64,14 @@ struct api_route {
 	const char *name; /* of the verb */
 	enum api_action action;
 	enum api_answer answer;
-	struct api_form form;
+	struct api_form form; /* see api_route_has_settings */
 	const char *summary; /* NULL: none */
 	const struct verb *verb; /* NULL: it is no request of verbs.h */
 };
 
 const char *api_kind_name(unsigned kind);
 const struct api_route *api_routes(unsigned kind); /* static; ends with a row without a name */
+bool api_route_has_settings(const struct api_route *route); /* then its form is one of api_settings.h */
 /* Returns the member for the operand at this position of verb.spec. If the verb repeats, the next member is its array. */
 enum api_member api_operand_member(const struct verb *verb, size_t position);
 

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/mosaik-gateway/api_settings.h"
+#include "cmd/shared/client/store_report.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/options/options.h"
 
@@ -32,7 +34,8 @@ static const struct api_object {
 	[API_GIVES_CLAIM] = {"Claim", LEASE " try", "priority key value"},
 	[API_GIVES_LEASE] = {"Lease", LEASE, ""},
 	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark mark_str"},
-	[API_GIVES_INFO] = {"StreamInfo", "first next run run_first", ""},
+	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", ""},
+	[API_GIVES_STREAM_INFO] = {"StreamInfo", "first next run run_first", ""},
 	[API_GIVES_MARK] = {"Mark", "mark mark_str", ""},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
 	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at"},
@@ -142,6 +145,14 @@ static void put_number_or_string(const struct api_rule *rule, struct buffer *out
 	json_put_close(out, "}]}");
 }
 
+static void put_plain(const struct api_rule *rule, struct buffer *out)
+{
+	if (rule->syntax == SYNTAX_TEXT || rule->syntax == SYNTAX_FLAG)
+		put_typed(rule->name, rule->syntax == SYNTAX_TEXT ? "string" : "boolean", false, out);
+	else
+		put_bounded(rule, out);
+}
+
 static void put_operand(enum api_member member, struct buffer *out)
 {
 	const struct api_rule *rule = api_body_rule(member);
@@ -154,22 +165,56 @@ static void put_operand(enum api_member member, struct buffer *out)
 		put_number_or_string(rule, out);
 	else if (rule->syntax == SYNTAX_ARRAY)
 		put_typed(rule->name, member == API_WHERE ? "string" : "integer", true, out);
-	else if (rule->syntax == SYNTAX_TEXT || rule->syntax == SYNTAX_FLAG)
-		put_typed(rule->name, rule->syntax == SYNTAX_TEXT ? "string" : "boolean", false, out);
 	else
-		put_bounded(rule, out);
+		put_plain(rule, out);
+}
+
+/* Generated clients handle one type best, so only a limit that `edit` can remove is also described as a string. */
+static void put_setting(enum api_action action, enum setting setting, struct buffer *out)
+{
+	const struct setting_row *row = &setting_rows[setting];
+	struct api_rule rule = {row->name, SYNTAX_NUMBER, row->least, row->most};
+
+	if (row->form == SETTING_AS_RETENTION)
+		rule = (struct api_rule){row->name, SYNTAX_DURATION, 0, API_NUMBER_MAX};
+	if (action != API_DO_EDIT || !(row->traits & SETTING_TAKES_NONE)) {
+		put_bounded(&rule, out);
+		return;
+	}
+	json_put_open(out, row->name, '{');
+	json_put_open(out, "oneOf", '[');
+	rule.name = NULL;
+	put_bounded(&rule, out);
+	open_schema(NULL, "string", out);
+	json_put_text(out, "example", "none");
+	json_put_close(out, "}]}");
+}
+
+static void put_settings_member(enum api_action action, unsigned member, struct buffer *out)
+{
+	const struct api_rule *rule = &api_settings_rules()[member];
+
+	if (rule->syntax == SYNTAX_SETTING)
+		put_setting(action, member, out);
+	else
+		put_plain(rule, out);
 }
 
 /* Data is never listed as required, because its base64 form can replace it. */
-void api_schema_put_request(const char *name, struct api_form form, struct buffer *out)
+void api_schema_put_request(const char *name, const struct api_route *route, struct buffer *out)
 {
+	const struct api_form form = route->form;
 	struct buffer required = {0};
 
 	open_schema(name, "object", out);
 	json_put_raw(out, "additionalProperties", bytes_of_text("false"));
 	json_put_open(out, "properties", '{');
 	for (unsigned member = 0; member < API_MEMBERS; member++) {
-		if ((form.required | form.optional) & API_BIT(member))
+		if (!((form.required | form.optional) & API_BIT(member)))
+			continue;
+		if (api_route_has_settings(route))
+			put_settings_member(route->action, member, out);
+		else
 			put_operand(member, out);
 		if ((form.required & API_BIT(member)) && api_body_rule(member)->syntax > SYNTAX_DATA_ARRAY)
 			json_put_text(&required, NULL, api_body_rule(member)->name);
@@ -207,6 +252,24 @@ static bool next_word(const char **words, char out[NAME_SIZE])
 	return size > 0;
 }
 
+/* The members of `info` that the object does not list. A queue has all those of the other collections. */
+static void put_info_members(const struct api_object *object, struct buffer *out)
+{
+	struct store_report report;
+
+	if (object == &answers[API_GIVES_INFO])
+		store_report_init_collection(&report, api_kind_name(COLLECTION_PQUEUE));
+	else
+		store_report_init(&report, api_kind_name(API_STREAM), &(struct column){0});
+	for (const struct column *column = report.column; column->name; column++) {
+		if (options_has_word(object->required, column->name))
+			continue;
+		open_schema(column->name, listing_is_number(column->kind) ? "integer" : "string", out);
+		put_nullable(out);
+		json_put_close(out, "}");
+	}
+}
+
 static void put_object(const struct api_object *object, struct buffer *out)
 {
 	struct buffer required = {0};
@@ -220,6 +283,8 @@ static void put_object(const struct api_object *object, struct buffer *out)
 	}
 	for (const char *rest = object->optional; next_word(&rest, name);)
 		put_member(object, name, out);
+	if (object == &answers[API_GIVES_INFO] || object == &answers[API_GIVES_STREAM_INFO])
+		put_info_members(object, out);
 	close_object(&required, out);
 }
 

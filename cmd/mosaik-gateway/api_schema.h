@@ -6,7 +6,7 @@
 
 #include "cmd/mosaik-gateway/api_route.h"
 
-void api_schema_put_request(const char *name, struct api_form form, struct buffer *out);
+void api_schema_put_request(const char *name, const struct api_route *route, struct buffer *out);
 void api_schema_put_shared(struct buffer *out); /* "Problem", "Step" and those of all answers */
 void api_schema_put_reference(const char *member, const char *name, struct buffer *out);
 void api_schema_put_answer(enum api_answer answer, struct buffer *out); /* the member "schema" */

@@ -279,6 +279,8 @@ void channel_pool_receive(struct channel_pool *pool)
 		} else if (fact.kind == NODE_CLIENT) {
 			on_client_fact(pool, fact.client, fact.client_fact);
 			blob_drop(fact.client_fact.message);
+		} else if (fact.kind == NODE_REPORT && !(pool->on_report && pool->on_report(pool, &fact))) {
+			blob_drop(fact.report.message);
 		}
 	}
 }

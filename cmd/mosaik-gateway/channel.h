@@ -28,6 +28,7 @@ struct channel_pool {
 	struct number_table by_link; /* a cache: channels by their last_link */
 	struct id_table shared;
 	struct heap timers;
+	bool (*on_report)(struct channel_pool *pool, const struct node_fact *fact); /* returns whether it took the message */
 	msec fetched_at; /* when the last request for the catalog ended */
 	msec connected_until; /* until when its answer shows that the network can be reached */
 };

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/shared/locks/lock_service.h"
+#include "consensus/state/store_settings.h"
 #include "node/fault_note.h"
 
 #define SUBJECT_SIZE (API_NAME_MAX + 16)
@@ -18,6 +19,7 @@ static const struct http_cause {
 } causes[OUTCOME_CAUSES] = {
 	[CAUSE_UNLISTED] = {503, "no-replica", "no live replica of ", ""},
 	[CAUSE_OTHER_GROUP] = {503, "no-replica", "no live replica of ", ""},
+	[CAUSE_SUPERSEDED] = {503, "destroyed", "", " was destroyed, and created again with other types or another capacity"},
 	[CAUSE_AMBIGUOUS] = {503, "ambiguous", "", " exists twice"},
 	[CAUSE_OTHER_HISTORY] = {503, "conflict", "",
 		" has conflicting histories, and the one that serves clients did not answer"},
@@ -48,7 +50,7 @@ static void describe_detail(const struct group_client *client, const struct grou
 	if (outcome->cause == CAUSE_UNLISTED && found->near[0] != '\0')
 		snprintf(out, DETAIL_SIZE, "; did you mean '%s'?", found->near);
 	else if (outcome->cause == CAUSE_AMBIGUOUS)
-		snprintf(out, DETAIL_SIZE, ", with types '%s' and '%s'; stop the replicas of one (see mosaik-catalog groups)",
+		snprintf(out, DETAIL_SIZE, ", with types '%s' and '%s'; destroy or stop one (see 'mosaik catalog stores')",
 			found->group.types, found->other.types);
 	else if (outcome->cause == CAUSE_FULL)
 		snprintf(out, DETAIL_SIZE, " of %d watchers or %d clients", GROUP_WATCHERS_MAX, GROUP_CLIENTS_MAX);
@@ -82,6 +84,9 @@ void channel_error_of(const struct channel *channel, struct group_outcome outcom
 	if (channel->kind != API_LOCK)
 		snprintf(subject, sizeof subject, "%s '%s'", api_kind_name(channel->kind), channel->name);
 	describe_detail(&channel->client, &outcome, detail);
+	if (outcome.cause == CAUSE_NO_MEMORY && channel->kind != API_LOCK &&
+		(store_settings_of_kind(api_kind_name(channel->kind)) & SETTING_BIT(SETTING_QUOTA)))
+		snprintf(detail, sizeof detail, "; 'info' shows the quota, and 'edit' raises it");
 	if (row->status >= 500)
 		add_fault(channel, detail);
 	if (channel->failure.status != 0 && outcome.cause != CAUSE_INDETERMINATE)

@@ -119,14 +119,8 @@ static void on_info(struct task *task, struct read_task *read, struct bytes answ
 		task_fail(task, ERROR_MALFORMED);
 	} else if (info.runs == 0 || info.intake == STREAM_IS_RESTORING) {
 		retry(task, read, ERROR_BUSY);
-	} else if (task->request.action == API_DO_INFO) {
-		json_put_open(&task->output, NULL, '{');
-		json_put_number(&task->output, "first", info.first);
-		json_put_number(&task->output, "next", info.next);
-		json_put_number(&task->output, "run", info.run[info.runs - 1].number);
-		json_put_number(&task->output, "run_first", info.run[info.runs - 1].first);
-		json_put_close(&task->output, "}\n");
-		task_finish(task);
+	} else if (task->request.action == API_DO_STREAM_INFO) {
+		handler_info_continue(task, &info);
 	} else if (!set_range(task, read, &info)) {
 		task_finish(task);
 	}

@@ -69,7 +69,7 @@ static void explain_no(struct task *task, enum outcome outcome)
 		api_fail(&task->error, 404, "not-found", "there is no such entry");
 	else if (outcome == OUTCOME_FULL)
 		api_fail(&task->error, 409, "full", "the queue is full, so the job was not stored%s",
-			may_evict ? "; 'evict' would remove the ready job with the lowest priority" : "");
+			may_evict ? "; 'edit' raises its capacity, and a queue that is not above it accepts 'evict'" : "");
 	else if (verb_is_push(task->request.verb))
 		api_fail(&task->error, 409, "exists",
 			"a job with this key has another value; use 'replace' to overwrite it, or add for a unique key");

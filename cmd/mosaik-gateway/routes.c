@@ -30,10 +30,10 @@ static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_RELEASE] = &handler_lock,
 	[API_DO_APPEND] = &handler_append,
 	[API_DO_READ] = &handler_read,
-	[API_DO_INFO] = &handler_read,
+	[API_DO_INFO] = &handler_info,
+	[API_DO_STREAM_INFO] = &handler_read,
 	[API_DO_MARK] = &handler_mark,
-	[API_DO_CREATE] = &handler_placement,
-	[API_DO_DESTROY] = &handler_placement,
+	[API_DO_EDIT] = &handler_edit,
 };
 
 static bool is_post(const struct http_request *request)
@@ -121,15 +121,15 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 {
 	const struct access_target target = channel_target(request->kind, request->name);
 	const struct access *access = node_access(gateway->catalog.node);
-	enum access_verb verb = api_request_places(request) ? ACCESS_SERVE : request->writes ? ACCESS_WRITE : ACCESS_READ;
+	enum access_verb verb = api_request_manages(request) ? ACCESS_SERVE : request->writes ? ACCESS_WRITE : ACCESS_READ;
 	char permission[PERMISSION_TEXT_SIZE];
 
 	if (request->writes && gateway->settings.read_only)
 		return api_fail(error, 403, "not-allowed", "the gateway runs with --read-only");
-	if (api_request_places(request) && !gateway->settings.allows_create)
+	if (api_request_manages(request) && !gateway->settings.allows_create)
 		return api_fail(error, 403, "not-allowed", "the gateway runs without --allow-create");
 	if (access_may(access, verb, &target) ||
-		((request->action == API_DO_INFO || request->action == API_DO_MARK) &&
+		((request->action == API_DO_STREAM_INFO || request->action == API_DO_MARK) &&
 			access_may(access, ACCESS_WRITE, &target)))
 		return true;
 	permission_format(verb, &target, permission);
@@ -212,7 +212,8 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 		check_permission(gateway, &parsed, &error) && check_waiting(gateway, &parsed, &error)) {
 		if (wants_json)
 			api_request_select_json(&parsed);
-		task_runner_add(&gateway->runner, exchange, &parsed, handlers[parsed.action]);
+		task_runner_add(&gateway->runner, exchange, &parsed,
+			parsed.party == API_ASKS_REGISTRY ? &handler_placement : handlers[parsed.action]);
 	} else {
 		api_request_fini(&parsed);
 		refuse(exchange, request, &error);

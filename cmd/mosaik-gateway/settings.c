@@ -13,7 +13,7 @@ static const struct option_row rows[] = {
 	{0, "token-file", OPTION_TEXT, FIELD(token_path, const char *), "FILE", NULL,
 		"require the bearer token in FILE; needed for TCP"},
 	{0, "read-only", OPTION_FLAG, FIELD(read_only, bool), NULL, NULL, "refuse writes, claims and locks"},
-	{0, "allow-create", OPTION_FLAG, FIELD(allows_create, bool), NULL, NULL, "let callers create and destroy stores"},
+	{0, "allow-create", OPTION_FLAG, FIELD(allows_create, bool), NULL, NULL, "let callers create, edit and destroy stores"},
 	{0, "plaintext", OPTION_FLAG, FIELD(plaintext, bool), NULL, NULL, "allow an address other than loopback, without TLS"},
 	{0, "max-requests", OPTION_POSITIVE, FIELD(requests_max, uint64_t), "N", NULL, "allow N open requests (default 2048)"},
 	{0, "log-requests", OPTION_FLAG, FIELD(logs_requests, bool), NULL, NULL, "log each request on stderr"},

@@ -6,12 +6,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/survey/recall.h"
 #include "core/base/memory.h"
+#include "cmd/shared/client/absence_text.h"
+#include "cmd/shared/client/placement.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/channel_error.h"
 #include "mesh/discovery/group_name.h"
 
 #define SEARCH_INTERVAL 500 /* msec */
+#define LOOKUP_TIMEOUT 1000 /* msec */
+#define RECALL_IN_FLIGHT_MAX 16 /* daemons */
+#define RETRY_PAUSE 50 /* msec */
 
 msec task_now(const struct task *task)
 {
@@ -159,6 +165,110 @@ void task_finish(struct task *task)
 	task_wake_at(task, 0);
 }
 
+/* ---- a store that no node serves ---- */
+
+static void on_lookup(struct channel_user *user)
+{
+	task_wake_at(LIST_OF(user, struct task, lookup), 0);
+}
+
+static void ignore_fact(struct channel_user *user, const struct client_fact *fact)
+{
+	(void)user;
+	(void)fact;
+}
+
+static bool make_lookup(const struct task *task, struct pool_request *out)
+{
+	return pool_lookup_by_name(api_kind_name(task->request.kind), task->request.name, out);
+}
+
+/* If task.error is that no node serves the store, the registry may refine it. Returns whether it is asked. */
+static bool begin_lookup(struct task *task)
+{
+	static const struct api_request registry = {.kind = API_REGISTRY, .name = REGISTRY_NAME};
+	const struct channel *channel = task->user.channel;
+	struct pool_request request;
+
+	if (task->phase >= TASK_EXPLAINING || !task->exchange || task->user.state != CHANNEL_USER_IDLE ||
+		task->effect == API_MAYBE_APPLIED || task->error.status != 503 || channel->kind == API_REGISTRY ||
+		group_outcome_of_client(&channel->client).cause != CAUSE_UNLISTED || !make_lookup(task, &request) ||
+		!placement_has_registry(catalog_client_catalog(channel->pool->catalog)))
+		return false;
+	task->phase = TASK_EXPLAINING;
+	task->lookup = (struct channel_user){.wake = on_lookup, .on_fact = ignore_fact};
+	channel_join(&task->runner->channels, &registry, CHANNEL_READS, &task->lookup);
+	buffer_clear(&task->output);
+	buffer_clear(&task->command);
+	pool_request_encode(&request, &task->command);
+	channel_call(&task->lookup,
+		&(struct client_request){.kind = REQUEST_QUERY,
+			.level = QUERY_STRONG,
+			.bytes = buffer_bytes(&task->command),
+			.is_idempotent = true},
+		task_now(task) + LOOKUP_TIMEOUT);
+	return true;
+}
+
+static bool on_report(struct channel_pool *pool, const struct node_fact *fact)
+{
+	LIST_EACH_OF (struct task, task, place, &LIST_OF(pool, struct task_runner, channels)->tasks) {
+		if (task->recall && survey_on_fact(task->recall, task_now(task), fact)) {
+			task_wake_at(task, 0);
+			return true;
+		}
+	}
+	return false;
+}
+
+static void finish_lookup(struct task *task, enum pool_existence existence, const struct pool_record *record)
+{
+	char text[ABSENCE_TEXT_SIZE];
+	struct pool_request request;
+
+	if (existence != EXISTENCE_UNKNOWN && existence != EXISTENCE_UNREGISTERED && make_lookup(task, &request))
+		api_fail(&task->error, existence == EXISTENCE_NONE ? 404 : 503,
+			existence == EXISTENCE_NONE ? "no-store" : "no-replica", "%s",
+			absence_text(&request, existence, record, text));
+	task_finish(task);
+}
+
+static void await_daemons(struct task *task)
+{
+	const struct catalog *catalog = catalog_client_catalog(task->runner->channels.catalog);
+
+	if (recall_has_store(task->recall, catalog, api_kind_name(task->request.kind), task->request.name))
+		finish_lookup(task, EXISTENCE_UNREGISTERED, NULL);
+	else if (survey_send(task->recall, RECALL_IN_FLIGHT_MAX) == 0 || task_now(task) >= task->deadline)
+		finish_lookup(task, EXISTENCE_NONE, NULL);
+	else
+		task_wake_at(task, task->deadline);
+}
+
+static void await_registry(struct task *task)
+{
+	struct channel_pool *channels = &task->runner->channels;
+	struct pool_answer answer;
+	struct client_fact fact;
+
+	if (!channel_take_answer(&task->lookup, &fact))
+		return;
+	bool is_answered = fact.reason == OK && pool_answer_decode(fact.bytes, &answer) == OK;
+
+	blob_drop(fact.message);
+	if (!is_answered || answer.verdict != POOL_NOT_FOUND) {
+		finish_lookup(task, is_answered ? pool_lookup_existence(&answer) : EXISTENCE_UNKNOWN, &answer.record[0]);
+		return;
+	}
+	channels->on_report = on_report;
+	task->recall = survey_new(channels->catalog->node, RECALL_PARTS);
+	task->deadline = task_now(task) + RECALL_TIMEOUT;
+	recall_want(task->recall, catalog_client_catalog(channels->catalog));
+	await_daemons(task);
+}
+
+/* ---- failures ---- */
+
 void task_explain(struct task *task, enum error reason)
 {
 	const struct group_client *client = &task->user.channel->client;
@@ -178,7 +288,15 @@ void task_explain(struct task *task, enum error reason)
 void task_fail(struct task *task, enum error reason)
 {
 	task_explain(task, reason);
-	task_finish(task);
+	if (!begin_lookup(task))
+		task_finish(task);
+}
+
+void task_retry(struct task *task, enum error reason)
+{
+	task->resume_at = task_now(task) + RETRY_PAUSE;
+	if ((reason != ERROR_BUSY && reason != ERROR_NOT_LEADER) || task->resume_at + RETRY_PAUSE >= task->deadline)
+		task_fail(task, reason);
 }
 
 void task_fail_snapshot(struct task *task)
@@ -296,7 +414,9 @@ static void on_fact(struct channel_user *user, const struct client_fact *fact)
 
 static enum channel_use use_of(const struct api_request *request)
 {
-	if (request->kind == API_LOCK || request->action == API_DO_WATCH || api_request_needs_snapshot(request))
+	/* A shared channel may still lead to an earlier store of the name that `create` has reused. */
+	if (request->kind == API_LOCK || request->action == API_DO_WATCH || request->action == API_DO_CREATE ||
+		api_request_needs_snapshot(request))
 		return CHANNEL_PRIVATE;
 	if (request->member[API_WAIT].number > 0)
 		return request->writes ? CHANNEL_CLAIMS : CHANNEL_TAILS;
@@ -306,13 +426,19 @@ static enum channel_use use_of(const struct api_request *request)
 void task_reconnect(struct task *task)
 {
 	static const struct api_request registry = {.kind = API_REGISTRY, .name = REGISTRY_NAME};
-	const struct api_request *target = api_request_places(&task->request) ? &registry : &task->request;
+	const struct api_request *target = task->request.party == API_ASKS_REGISTRY ? &registry : &task->request;
 
 	channel_leave(&task->user);
 	channel_join(&task->runner->channels, target, use_of(target), &task->user);
 	task->phase = TASK_CONNECTING;
 	task_extend(task);
 	task_wake_at(task, 0);
+}
+
+void task_turn_to(struct task *task, enum api_party party)
+{
+	task->request.party = party;
+	task_reconnect(task);
 }
 
 static void free_state(struct task *task)
@@ -362,6 +488,8 @@ static void free_task(struct task *task)
 	free_state(task);
 	task_pass_turn(task);
 	channel_leave(&task->user);
+	channel_leave(&task->lookup);
+	survey_free(task->recall);
 	heap_remove(&task->runner->timers, &task->timer);
 	list_remove(&task->place);
 	api_request_fini(&task->request);
@@ -376,7 +504,7 @@ static void await_member(struct task *task)
 {
 	const struct channel *channel = task->user.channel;
 	msec now = task_now(task), again_at = channel->fetch.started_at + SEARCH_INTERVAL;
-	msec until = channel->failure.status == 503 ? task_waits_until(task) : msec_max(task_waits_until(task), task->deadline);
+	msec until = msec_max(task_waits_until(task), channel->failure.status == 503 ? task->searches_until : task->deadline);
 
 	if (channel->failure.status == 0 && channel->client.connections > 0) {
 		task->phase = TASK_RUNNING;
@@ -423,7 +551,9 @@ static void advance(struct task *task)
 	}
 	if (task->phase == TASK_CONNECTING)
 		await_member(task);
-	if (is_idle(task))
+	if (is_idle(task) && task_now(task) < task->resume_at)
+		task_wake_at(task, task->resume_at);
+	else if (is_idle(task))
 		task->handler->step(task);
 	if (is_idle(task) && has_failed_channel(task))
 		task_fail(task, ERROR_CANCELLED);
@@ -435,7 +565,11 @@ void task_runner_run(struct task_runner *runner)
 		struct task *task = LIST_OF(heap_first(&runner->timers), struct task, timer);
 
 		heap_remove(&runner->timers, &task->timer);
-		if (task->phase != TASK_OVER)
+		if (task->phase == TASK_EXPLAINING && task->recall)
+			await_daemons(task);
+		else if (task->phase == TASK_EXPLAINING)
+			await_registry(task);
+		else if (task->phase != TASK_OVER)
 			advance(task);
 		if (task->phase == TASK_OVER)
 			free_task(task);

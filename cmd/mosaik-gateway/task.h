@@ -39,14 +39,18 @@ struct task {
 	struct task_runner *runner;
 	const struct task_handler *handler;
 	void *state;
-	enum { TASK_CONNECTING, TASK_RUNNING, TASK_OVER } phase;
+	enum { TASK_CONNECTING, TASK_RUNNING, TASK_EXPLAINING, TASK_OVER } phase;
 	struct api_request request;
 	struct api_handle handle; /* the request's lease or cursor; for a new lease, its length */
 	struct buffer handle_storage;
 	struct http_exchange *exchange; /* NULL: the response has ended */
 	struct channel_user user;
+	struct channel_user lookup; /* TASK_EXPLAINING: of the registry */
+	struct survey *recall; /* TASK_EXPLAINING: of the daemons, if the registry lacks the store; otherwise NULL */
 	msec received_at;
 	msec deadline; /* of connecting and of calls */
+	msec searches_until; /* a search that finds no member is repeated until then, or until the end of `wait` */
+	msec resume_at; /* no step runs before it */
 	struct buffer command; /* for the next call; emptied at its answer */
 	struct buffer output; /* JSON lines. With an error of status 404 or 409, they become its member "found" */
 	struct api_framer framer;
@@ -75,6 +79,7 @@ const struct collection_shape *task_shape(const struct task *task);
 void task_wake_at(struct task *task, msec at); /* for the next step only; the earliest time counts. 0: at once */
 void task_extend(struct task *task); /* the timeout starts again */
 void task_reconnect(struct task *task); /* takes a new channel; `start` follows again */
+void task_turn_to(struct task *task, enum api_party party); /* the same, to that group */
 void task_hand_over(struct task *task, const struct task_handler *handler); /* replaces the handler and its state */
 
 /* These send task.command. They finish the task if that is too large, or if its time is up. */
@@ -99,6 +104,8 @@ bool task_next_page(struct task *task); /* the same, but finishes a task that is
 void task_respond(struct task *task); /* ends the response with task.output or task.error, unless it has ended */
 void task_finish(struct task *task); /* responds; only `fini` follows */
 void task_fail(struct task *task, enum error reason); /* explains and finishes */
+/* After a failed call: if it had no effect and may succeed soon, the next step follows a pause. Otherwise as task_fail. */
+void task_retry(struct task *task, enum error reason);
 void task_fail_snapshot(struct task *task); /* the same if two pages have different versions */
 
 #endif

@@ -12,6 +12,7 @@
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/shared/options/printed.h"
 #include "consensus/state/log_state.h"
+#include "cmd/shared/options/setting_options.h"
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
 
@@ -22,7 +23,8 @@ struct repair invocation_repair(const struct invocation *invocation)
 	if (settings->subject == SUBJECT_POOL)
 		return (struct repair){REPAIR_OPTIONS(settings), .store = {REGISTRY_KIND, REGISTRY_NAME}};
 	return (struct repair){REPAIR_OPTIONS(settings),
-		.store = {"group", invocation->group, settings->key_path, .machine = settings->machine, .lan = settings->lan}};
+		.store = {"group", invocation->group, settings->key_path, .machine = settings->machine,
+			.settings = setting_options_read(&settings->common.store)}};
 }
 
 int recover_run(const struct invocation *invocation)

@@ -19,7 +19,7 @@
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/shared/stdio/feed.h"
 #include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/timing.h"
+#include "cmd/shared/options/vote_settings.h"
 #include "io/os/stdio.h"
 #include "consensus/member/group_memory.h"
 
@@ -191,8 +191,7 @@ static void start(struct join *join, const struct invocation *invocation)
 	line.keep = log_retention_parse(settings->keep);
 	line.reader = join->argv ? LOG_HAS_MACHINE : LOG_IS_PRINTED;
 	line.join_only = settings->join_only;
-	line.wan = settings->wan;
-	line.reluctance = timing_reluctance(settings->reluctant);
+	line.reluctance = vote_settings_reluctance(settings->reluctant);
 	line.expect = (uint8_t)settings->expect;
 	line.preference = settings->reluctant ? PREFER_RELUCTANT : PREFER_NORMAL;
 	join->loop = (struct host_loop){&settings->common, settings->data, settings->vote, {on_fact, turn, deadline, may_leave, closing},

@@ -103,7 +103,7 @@ static int list(const struct group_settings *settings, struct remote *remote)
 	if (settings->expired)
 		buffer_append(&query, LOCK_LIST_GRACE_QUERY);
 	else
-		lock_list_encode_timed_query(host_access_peek(common) != NULL, &query);
+		lock_list_encode_query(host_access_peek(common) != NULL, &query);
 	error = remote_ask(remote,
 		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)}, &answer);
 	buffer_fini(&query);

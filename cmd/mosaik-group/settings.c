@@ -5,7 +5,8 @@
 
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/shared/host/applier.h"
-#include "cmd/shared/options/timing.h"
+#include "cmd/shared/options/setting_options.h"
+#include "cmd/shared/options/vote_settings.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct group_settings, member, type)
 
@@ -20,11 +21,12 @@ static const struct option_row rows[] = {
 	{0, "observer", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "replicate the log, but never vote"},
 	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "lead only if no other member can"},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "never bootstrap the group"},
-	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "lan", OPTION_FLAG, FIELD(common.store.lan, bool), NULL, NULL, "use short Raft timeouts"},
 	{0, "memory-limit", OPTION_LIMIT, FIELD(common.memory_limit, uint64_t), "SIZE", NULL,
 		"assume this memory limit, or none"},
-	{0, "quota", OPTION_LIMIT, FIELD(common.quota, uint64_t), "SIZE", NULL, "refuse writes that grow the log beyond SIZE"},
-	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{0, "quota", OPTION_TEXTS, FIELD(common.store.texts[SETTING_QUOTA], struct texts), "SIZE", NULL,
+		"refuse writes that grow the log beyond SIZE"},
+	{0, "wan", OPTION_FLAG, FIELD(common.store.wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
 	{0, "while-leader", OPTION_FLAG, FIELD(while_leader, bool), NULL, NULL, "run CMD only while this member is the leader"},
 	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, "name the state machine; part of the group's id"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the group whose id starts with ID"},
@@ -68,8 +70,8 @@ static void check(const void *of)
 
 	if (settings->vote.never && settings->reluctant)
 		usage_error("--observer and --reluctant exclude each other: an observer never votes");
-	(void)timing_reluctance(settings->reluctant);
-	timing_check(settings->lan, settings->wan);
+	(void)vote_settings_reluctance(settings->reluctant);
+	(void)setting_options_read(&settings->common.store);
 	if (settings->vote.never && settings->while_leader)
 		usage_error("--observer and --while-leader exclude each other: an observer never leads");
 	if (settings->print_index && !settings->feed)

@@ -33,9 +33,7 @@ struct group_settings {
 	bool atomic;                   /* propose */
 	bool print_index;              /* propose --feed */
 	bool proposer;                 /* log */
-	bool wan;
 	bool join_only;
-	bool lan;
 	bool follow;
 	bool strong;
 	bool local;

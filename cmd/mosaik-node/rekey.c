@@ -63,7 +63,7 @@ static struct id group_of(const struct id *network, const struct store_label *la
 		&(struct participant_options){.kind = label->value[STORE_LABEL_KIND],
 			.name = label->value[STORE_LABEL_NAME],
 			.generation = store_label_generation(label),
-			.lan = label->value[STORE_LABEL_LAN][0] != '\0'});
+			.timing = label->value[STORE_LABEL_LAN][0] ? STORE_TIMING_LAN : STORE_TIMING_DEFAULT});
 
 	if (!state.ops)
 		return id;

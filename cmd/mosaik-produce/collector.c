@@ -10,6 +10,8 @@
 #include "core/base/memory.h"
 #include "client/survey/backlogs.h"
 #include "disk/journal/journal_rekey.h"
+#include "mesh/discovery/pool_note.h"
+#include "mesh/discovery/replica_note.h"
 
 #define IN_FLIGHT_MAX 4096 /* maximum number of records in flight from one producer */
 #define ABSENT_AFTER 10000 /* msec without a first producer until a warning, unless -w is shorter */
@@ -112,6 +114,7 @@ static void open_link(struct collector *collector, const struct streams_fact *fa
 
 	collector->absent_at = MSEC_NEVER;
 	collector->missing_source = NULL;
+	replica_note_find_group(node_catalog(node_of(collector)), &fact->replica, collector->source, &collector->group);
 	if (collector->target && !fact->about.has_group && fact->about.end > 0) {
 		warn("this collector is new to stream '%s', and starts at its oldest record; "
 		     "records that an earlier collector has copied into '%s' are repeated",
@@ -216,6 +219,16 @@ void collector_turn(struct collector *collector, msec now, uint64_t synced)
 		put(&collector->unsynced, batch);
 	}
 	acknowledge(collector, synced);
+}
+
+bool collector_report_destroyed(const struct collector *collector)
+{
+	if (!collector->consumer || collector->is_stopping || collector->links.count > 0 || id_is_zero(&collector->group) ||
+		!queue_is_empty(&collector->arrived) ||
+		!pool_note_is_destroyed(node_catalog(node_of(collector)), &collector->group))
+		return false;
+	report("destroyed", NULL, "--collect: stream '%s' was destroyed", collector->source);
+	return true;
 }
 
 void collector_stop(struct collector *collector)

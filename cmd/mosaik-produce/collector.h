@@ -19,8 +19,9 @@ struct collector {
 	struct queue unsynced;     /* struct collector_batch, without records */
 	uint64_t records, bytes;   /* written so far */
 	const char *source;        /* the collected stream */
-	const char *target;        /* the replicated stream, which outlives the spool; NULL: none, or the warning was printed */
-	msec absent_at;            /* when to warn that no producer has connected; MSEC_NEVER: not at all */
+	struct id group;           /* of that stream, if it is replicated and has connected; otherwise zero */
+	const char *target; /* the replicated stream, which outlives the spool; NULL: none, or the warning was printed */
+	msec absent_at; /* when to warn that no producer has connected; MSEC_NEVER: not at all */
 	const char *missing_source; /* `source` from that warning until a producer connects; otherwise NULL */
 	bool has_warned_of_raw;
 	bool is_stopping;
@@ -31,7 +32,9 @@ void collector_open(struct collector *collector, struct spool *spool, struct ses
 void collector_on_fact(struct collector *collector, const struct streams_fact *fact); /* CONSUMER_*; drops its message */
 /* Writes what has arrived, and acknowledges the records before offset `synced` of the spool. */
 void collector_turn(struct collector *collector, msec now, uint64_t synced);
-void collector_stop(struct collector *collector);             /* writes nothing more */
+/* If the source was destroyed, and all that arrived is written, prints an error. The owner then stops the collector. */
+bool collector_report_destroyed(const struct collector *collector);
+void collector_stop(struct collector *collector); /* writes nothing more */
 /* Acknowledges the records before offset `synced`, and returns the others to their producers. A no-op without --collect. */
 void collector_close(struct collector *collector, msec now, uint64_t synced);
 

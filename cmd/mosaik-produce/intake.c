@@ -36,13 +36,6 @@ static void reach_end(struct record_intake *intake)
 	record_reader_end(intake->reader);
 }
 
-/* Only a signal can make the end of a pipe incomplete. */
-static bool is_final_end(struct record_intake *intake)
-{
-	return publisher_judge_stop(intake->settings->form, EXTENT_PIPE_END) == PUBLISHER_FED_ALL ||
-		input_confirm_end(intake->input);
-}
-
 static void take_message(struct record_intake *intake, const char *message)
 {
 	size_t left = strlen(message);
@@ -174,7 +167,7 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	space = record_reader_space(intake->reader, &room);
 	most = is_stopping ? 1 : most;
 	status = input_read(intake->input, space, room < most ? room : most, &size);
-	if (status == STDIO_END && !is_stopping && !is_final_end(intake))
+	if (status == STDIO_END && !is_stopping && !input_confirm_end(intake->input))
 		status = STDIO_AGAIN;
 	if (status == STDIO_OK) {
 		if (!intake->has_read)
@@ -245,7 +238,7 @@ bool intake_is_exhausted(struct record_intake *intake)
 		return false;
 	if (intake->is_routed)
 		return intake_queued(intake) == 0 && intake->queue_end == STDIO_END;
-	if (intake->input && input_is_at_end(intake->input) && is_final_end(intake))
+	if (intake->input && input_is_at_end(intake->input) && input_confirm_end(intake->input))
 		reach_end(intake);
 	return intake->has_ended;
 }

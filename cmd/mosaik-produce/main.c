@@ -200,7 +200,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 {
 	const int status_of[] = {[PUBLISHER_DONE] = EXIT_YES, [PUBLISHER_STOPPED] = 128 + produce->session->died_of,
 		[PUBLISHER_TIMED_OUT] = EXIT_DEADLINE, [PUBLISHER_NO_CONSUMER] = produce->status, [PUBLISHER_BAD_INPUT] = EXIT_DATA,
-		[PUBLISHER_IO_ERROR] = EXIT_IO, [PUBLISHER_REFUSED] = EXIT_REFUSED};
+		[PUBLISHER_IO_ERROR] = EXIT_IO, [PUBLISHER_NO_INPUT] = EXIT_UNAVAILABLE, [PUBLISHER_REFUSED] = EXIT_REFUSED};
 
 	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
@@ -409,6 +409,8 @@ static void turn(void *self, msec now)
 	if (!serve_outputs(produce, now))
 		return;
 	check_name(produce, now);
+	if (collector_report_destroyed(&produce->hub))
+		publisher_fail(&produce->publisher, now, PUBLISHER_NO_INPUT);
 	file_input_turn(&produce->file_input, now);
 	if (spool_report_is_due(&produce->report, now))
 		report_spool(produce, now, FATE_PRESENT);
@@ -441,6 +443,16 @@ static msec deadline(void *self)
 	return msec_min(due, produce->progress.due);
 }
 
+/* Followed files count as complete if all of their lines were read. A collector cannot know what its sources still have. */
+static void stop_input(struct produce *produce, msec now)
+{
+	intake_stop(&produce->intake, now);
+	if (produce->settings.files.count > 0)
+		produce->intake.is_cut = file_input_backlog(&produce->file_input).bytes > 0;
+	else if (produce->settings.collect)
+		produce->intake.is_cut = true;
+}
+
 static void on_signal(void *self, int number)
 {
 	struct produce *produce = self;
@@ -460,7 +472,7 @@ static void on_signal(void *self, int number)
 	if (!publisher_stop(&produce->publisher, now, produce->session->deadline))
 		leave(produce, now, produce->publisher.cause);
 	else if (produce->publisher.phase == PUBLISHER_WAITING || produce->publisher.phase == PUBLISHER_RUNNING)
-		intake_stop(&produce->intake, now);
+		stop_input(produce, now);
 }
 
 const struct program produce_program = {turn, deadline, on_signal};

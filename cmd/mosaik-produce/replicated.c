@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "mesh/discovery/pool_note.h"
 #include "io/os/disk_wait.h"
 #include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-produce/collector.h"
@@ -304,6 +303,8 @@ static void turn(struct publication *self, msec now)
 	}
 	forwarder_turn(&self->forwarder, now);
 	collector_turn(&self->collector, now, self->forwarder.synced);
+	if (!self->has_ended && collector_report_destroyed(&self->collector))
+		end_input(self, EXIT_UNAVAILABLE);
 	if (!self->has_ended)
 		read_input(self, now);
 	while (appender_next(appender, now, &request) && (ticket = remote_send(self->remote, &request)) != 0)
@@ -552,12 +553,10 @@ static int finish(struct publication *self, msec now)
 
 int replicated_run(const struct produce_settings *settings, const char *stream)
 {
-	static const char *const subjects[] = {POOL_DESTROYED_SUBJECT, NULL};
 	struct publication self = {.settings = settings, .stream = stream, .common = settings->common, .warned_of = MSEC_NEVER};
 	struct remote_wanted wanted = {.common = &self.common,
 		.kind = "stream",
 		.name = stream,
-		.subjects = subjects,
 		.permission = ACCESS_WRITE,
 		.waiting = settings->data ? WAITS_FOR_GROUP : WAITS_FOR_FAILOVER,
 		.is_brief = settings->message && !settings->data};

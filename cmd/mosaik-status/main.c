@@ -4,6 +4,7 @@
 #include "cmd/shared/client/isolation.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/mosaik-status/lock_check.h"
+#include "cmd/mosaik-status/records.h"
 #include "cmd/mosaik-status/screen.h"
 #include "cmd/mosaik-status/settings.h"
 #include "cmd/shared/options/printed.h"
@@ -48,9 +49,12 @@ static void examine(struct network_view *view, const char *isolation, char *cons
 {
 	overview_reset(&view->overview, catalog_client_catalog(view->client));
 	view->overview.isolation = isolation;
+	view->overview.began_at = runtime_wall(view->client->runtime) -
+		(catalog_client_now(view->client) - view->client->session.started_at);
 	ask_nodes(view, true, SERVER_TIMEOUT);
 	ask_nodes(view, false, OTHER_TIMEOUT);
 	check_silent_producers(view);
+	records_read(view);
 	policy_census_add_own(&view->overview.census, runtime_access(view->client->runtime));
 	overview_judge(&view->overview, stores, count);
 }

@@ -91,7 +91,7 @@ static void put_nodes(const struct screen *screen, struct listing *listing)
 
 /* ---- stores ---- */
 
-enum { STORE_NAME, KIND, HEALTH, LEADER, VOTERS, UP, SURVIVES, LAG, DISK, DISK_BYTES, STORE_ID, LEADER_ID };
+enum { STORE_NAME, KIND, HEALTH, LEADER, VOTERS, UP, SURVIVES, LAG, DISK, DISK_BYTES, STORE_ID, LEADER_ID, HOSTS };
 
 static const struct column store_columns[] = {
 	{"store", COLUMN_NAME},
@@ -106,6 +106,7 @@ static const struct column store_columns[] = {
 	{"disk_bytes", COLUMN_NUMBER},
 	{"id", COLUMN_ID},
 	{"leader_id", COLUMN_ID},
+	{"hosts", COLUMN_NAMES},
 	{.name = NULL},
 };
 
@@ -120,6 +121,19 @@ static void put_disk(struct listing *listing, uint64_t bytes)
 	snprintf(text, sizeof text, "%.*f%c", size < 10, size, *unit);
 	put_text(listing, DISK, text);
 	listing_number(listing, DISK_BYTES, bytes);
+}
+
+/* A voter that is down has left the catalog, so only the other replicas know its host. */
+static void put_hosts(struct listing *listing, const struct overview_store *store)
+{
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
+		listing_name(listing, HOSTS, &replica->node->peer, bytes_of_text(replica->node->host));
+	for (size_t i = 0; store->source && i < store->source->voters; i++) {
+		const struct overview_voter *voter = &store->source->voter[i];
+
+		if (!id_table_get(&store->replicas, &voter->peer))
+			listing_name(listing, HOSTS, &voter->peer, bytes_of_text(voter->host));
+	}
 }
 
 static void put_store(const struct overview *overview, struct listing *listing, const struct overview_store *store)
@@ -146,6 +160,7 @@ static void put_store(const struct overview *overview, struct listing *listing, 
 	if (store->disk_bytes != OVERVIEW_UNKNOWN)
 		put_disk(listing, store->disk_bytes);
 	listing_id(listing, STORE_ID, &store->id);
+	put_hosts(listing, store);
 	listing_end_row(listing);
 }
 
@@ -169,7 +184,7 @@ static void put_stores(const struct screen *screen, struct listing *listing)
 
 /* ---- backlogs ---- */
 
-enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND, BLOCKED, BACKLOG };
+enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND, BLOCKED, BACKLOG, IN_FLIGHT };
 
 static const struct column backlog_columns[] = {
 	{"stream", COLUMN_NAME},
@@ -182,6 +197,7 @@ static const struct column backlog_columns[] = {
 	{"kind", COLUMN_TEXT},
 	{"blocked", COLUMN_NUMBER},
 	{"backlog", COLUMN_DETAIL_NUMBER},
+	{"in_flight", COLUMN_DETAIL_NUMBER},
 	{.name = NULL},
 };
 
@@ -193,6 +209,7 @@ static void put_backlog(struct listing *listing, const struct backlog_row *row)
 	listing_figure(listing, MEMBERS, row->members);
 	listing_figure(listing, RECORDS, row->records);
 	listing_figure(listing, BACKLOG, row->records);
+	listing_figure(listing, IN_FLIGHT, row->in_flight);
 	listing_figure(listing, OLDEST, backlogs_oldest_seconds(row));
 	listing_figure(listing, FAILED, row->failed);
 	listing_figure(listing, LOST, row->lost);

@@ -3,6 +3,9 @@
 #define STREAM_REPLICAS_H
 
 #include "cmd/mosaik-stream/settings.h"
+#include "cmd/shared/kinds/repair.h"
+
+struct repair replicas_repair(const struct stream_invocation *invocation);
 
 int replicas_create(const struct stream_invocation *invocation);
 int replicas_destroy(const struct stream_invocation *invocation);

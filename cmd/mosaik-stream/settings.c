@@ -3,29 +3,28 @@
 
 #include "cmd/mosaik-stream/replicas.h"
 #include "cmd/mosaik-stream/verbs.h"
-#include "cmd/shared/host/stream_member.h"
+#include "streams/replica/stream_state.h"
 
 #define TIMEOUT_DEFAULT 10000 /* msec; `serve` and --follow have none */
 #define FIELD(member, type) OPTION_FIELD(struct stream_settings, member, type)
 
-const struct stream_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .retry = STREAM_ATTEMPTS_DEFAULT};
+const struct stream_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT)};
 
 static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
-	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL,
-		"size, age, both or all; deletes even unread records\n(serve requires it)"},
+	{.name = "keep"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new stream with N replicas"},
-	{0, "replicas", OPTION_POSITIVE, FIELD(placement.replicas, uint64_t), "N", NULL, "place 1, 3 or 5 replicas"},
-	{0, "on", OPTION_TEXT, FIELD(placement.tag, const char *), "TAG", NULL, "use only hosts with this tag"},
-	{0, "force", OPTION_FLAG, FIELD(placement.force, bool), NULL, NULL, "also delete its data"},
-	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", NULL, "fail a record after N attempts (default 5)"},
+	{.name = "replicas"},
+	{.name = "on"},
+	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "also delete its data"},
+	{0, "retry", OPTION_TEXTS, FIELD(common.store.texts[SETTING_ATTEMPTS], struct texts), "N", NULL, "same as --attempts"},
 	{0, "memory-limit", OPTION_LIMIT, FIELD(common.memory_limit, uint64_t), "SIZE", NULL,
 		"assume this memory limit, or none"},
 	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a stop (the default)"},
 	{0, "leave", OPTION_FLAG, FIELD(vote.leaves, bool), NULL, NULL, "give up the vote at a clean stop"},
 	{0, "reader", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "run a replica that never votes"},
-	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
-	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{.name = "lan"},
+	{.name = "wan"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the stream whose group id starts with ID"},
 	{0, "new-key", OPTION_TEXT, FIELD(new_key, const char *), "FILE", NULL,
 		"replace the lost node key with the one in FILE"},
@@ -37,18 +36,22 @@ static const struct option_row rows[] = {
 	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "N", NULL, "start at offset N"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
+	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing stream with other limits"},
 	{.name = NULL},
 };
 
 static const struct stream_row subcommands[] = {
-	{{"create", "STREAM", "create a stream in the pool", .options = "keep replicas on retry lan wan"}, replicas_create, 1,
-		1},
+	{{"create", "STREAM", "create a stream in the pool", .options = "@create retry if-absent"}, replicas_create, 1, 1},
+	{{"edit", "STREAM", "change settings while the stream runs", .options = "@edit retry id",
+		 .page = "Change the settings that the options name. 'none' removes a limit or a tag.\n"
+			 "Records beyond a new retention are deleted, even if they are unread."},
+		verbs_edit, 1, 1},
 	{{"destroy", "STREAM", "delete a placed stream on all hosts", .options = "force id"}, replicas_destroy, 1, 1},
 	{{"scale", "STREAM --replicas N", "change the number of replicas", .options = "replicas id"}, replicas_scale, 1, 1},
 	{{"adopt", "STREAM", "hand a served stream over to the pool", .options = ""}, replicas_adopt, 1, 1},
-	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote leave reader wan memory-limit"},
+	{{"serve", "STREAM", "run a replica", .options = "@serve data expect retry keep-vote leave reader memory-limit"},
 		replicas_serve, 1, 1},
-	{{"info", "STREAM", "print the offsets, size and retention", .options = "local columns id"}, verbs_info, 1, 1},
+	{{"info", "STREAM", "print the offsets, size and settings", .options = "local columns id"}, verbs_info, 1, 1},
 	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
 	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "local columns id"}, verbs_failed, 1, 2},
 	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "id"}, verbs_retry, 2, 3},
@@ -95,6 +98,7 @@ const struct command command = {.name = "mosaik-stream",
 	.options = rows,
 	.subcommands = &subcommands[0].row,
 	.subcommand_size = sizeof subcommands[0],
+	.kinds = STREAM_KIND,
 	.framings = "lines null u32 cbor raw",
 	.common = "network network-file peer tag name identity ticket raw-ticket require-ticket bind no-local discover "
 		  "timeout wait framing json columns quiet verbose ready-fd stats"};

@@ -8,12 +8,10 @@
 
 struct stream_settings {
 	struct common common;
-	struct texts keep;
 	const char *data, *id, *history, *new_key, *discard, *archive;
-	uint64_t expect, retry, from;
+	uint64_t expect, from;
 	struct vote_settings vote;
-	struct placement_settings placement;
-	bool lan, wan, from_survivors, local, follow;
+	bool force, if_absent, from_survivors, local, follow;
 };
 
 /* One subcommand on one stream. */

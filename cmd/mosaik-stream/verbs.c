@@ -4,14 +4,19 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "cmd/mosaik-stream/replicas.h"
+#include "cmd/shared/client/remote_settings.h"
+#include "cmd/shared/client/store_report.h"
+#include "cmd/shared/kinds/store_edit.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
 #include "io/os/host.h"
-#include "cmd/shared/options/retention_text.h"
+#include "cmd/shared/options/setting_options.h"
 #include "streams/replica/stream_state.h"
 #include "core/wire/cbor.h"
+#include "core/wire/skill.h"
 
 #define START_POLL 20 /* msec between requests to a stream that is starting */
 
@@ -132,6 +137,19 @@ int verbs_close(struct stream_client *client, struct listing *listing)
 	return remote_free(client->remote, client->status);
 }
 
+/* A replica of 0.7 reports only the retention. */
+static bool read_settings(struct stream_client *client, struct store_settings *out)
+{
+	const struct stream_retention retention = client->info.retention;
+	struct store_info info = {.settings = {SETTING_BIT(SETTING_KEEP), .keep = {retention.bytes, retention.age}}};
+
+	if (remote_member_has(client->remote, SKILL_V0_8))
+		client->status = store_edit_read(client->remote,
+			client->invocation->settings->local ? QUERY_LOCAL : QUERY_STRONG, &info);
+	*out = info.settings;
+	return client->status == EXIT_YES;
+}
+
 int verbs_info(const struct stream_invocation *invocation)
 {
 	enum { FIRST, NEXT, RECORDS, BYTES, KEEP, REPLICAS, GROUPS, STATE, RUN };
@@ -142,26 +160,28 @@ int verbs_info(const struct stream_invocation *invocation)
 		[STREAM_IS_OPEN] = "open",
 		[STREAM_IS_FULL] = "full",
 		[STREAM_IS_RESTORING] = "restoring"};
-	struct listing *listing = listing_open(&invocation->settings->common, columns);
-	char keep[RETENTION_TEXT_SIZE];
+	struct store_report report;
+
+	store_report_init(&report, STREAM_KIND, columns);
+	struct listing *listing = listing_open(&invocation->settings->common, report.column);
+	struct store_settings settings;
 	struct stream_client client;
 	struct client_status status;
 	struct client_fact answer;
 	uint64_t replicas = 0;
 
-	if (!verbs_connect(&client, invocation, ACCESS_READ) ||
+	if (!verbs_connect(&client, invocation, ACCESS_READ) || !read_settings(&client, &settings) ||
 		!ask(&client, (struct client_request){.kind = REQUEST_STATUS}, &answer) ||
 		!verbs_check(&client, client_status_decode(answer.bytes, &status)))
 		return verbs_close(&client, listing);
 	for (size_t i = 0; i < status.member_count; i++)
 		replicas += status.member[i].up;
 	client_status_fini(&status);
-	retention_text_format(client.info.retention, keep);
 	listing_number(listing, FIRST, client.info.first);
 	listing_number(listing, NEXT, client.info.next);
 	listing_number(listing, RECORDS, client.info.next - client.info.first);
 	listing_number(listing, BYTES, client.info.bytes);
-	listing_text(listing, KEEP, bytes_of_text(keep));
+	store_report_fill(&report, &settings, listing);
 	listing_number(listing, REPLICAS, replicas);
 	listing_number(listing, GROUPS, client.info.groups);
 	listing_text(listing, STATE, bytes_of_text(states[client.info.intake]));
@@ -198,17 +218,42 @@ static bool warn_of_retention(struct stream_client *client, struct stream_retent
 	return verbs_warn_unfinished(client, u64_min(first, client->info.next));
 }
 
+/* A new retention first warns of the records that it deletes. */
+static int edit(const struct stream_invocation *invocation, const struct repair *repair)
+{
+	const struct store_settings *settings = &repair->store.settings;
+	struct stream_client client;
+
+	if (!store_settings_has(settings, SETTING_KEEP))
+		return store_edit(*repair);
+	if (verbs_connect(&client, invocation, ACCESS_SERVE) && client.info.intake == STREAM_IS_RESTORING)
+		verbs_report_rejected(&client);
+	if (client.status != EXIT_YES ||
+		!warn_of_retention(&client, (struct stream_retention){settings->keep.bytes, settings->keep.age}))
+		return verbs_close(&client, NULL);
+	if (!(settings->named & store_settings_with(SETTING_IS_PLACED))) {
+		client.status = remote_settings_edit(client.remote, settings);
+		return verbs_close(&client, NULL);
+	}
+	int status = verbs_close(&client, NULL);
+
+	return status == EXIT_YES ? store_edit(*repair) : status;
+}
+
+int verbs_edit(const struct stream_invocation *invocation)
+{
+	const struct repair repair = replicas_repair(invocation);
+
+	return edit(invocation, &repair);
+}
+
 int verbs_keep(const struct stream_invocation *invocation)
 {
-	struct stream_command keep = {.kind = STREAM_KEEP,
-		.retention = retention_text_parse(&(struct texts){invocation->operand, (size_t)invocation->count})};
-	struct stream_client client;
-	struct stream_result result;
+	struct setting_words words = {.texts[SETTING_KEEP] = {invocation->operand, (size_t)invocation->count}};
+	struct repair repair = replicas_repair(invocation);
 
-	if (verbs_connect(&client, invocation, ACCESS_SERVE) && warn_of_retention(&client, keep.retention) &&
-		verbs_propose(&client, &keep, &result) && result.kind != STREAM_APPLIED)
-		verbs_report_rejected(&client);
-	return verbs_close(&client, NULL);
+	repair.store.settings = setting_options_read(&words);
+	return edit(invocation, &repair);
 }
 
 int verbs_trim(const struct stream_invocation *invocation)

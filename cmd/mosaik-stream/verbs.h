@@ -10,6 +10,7 @@
 
 /* Each returns the exit status. */
 int verbs_info(const struct stream_invocation *invocation);
+int verbs_edit(const struct stream_invocation *invocation);
 int verbs_keep(const struct stream_invocation *invocation);
 int verbs_trim(const struct stream_invocation *invocation);
 int verbs_release(const struct stream_invocation *invocation);

@@ -391,6 +391,42 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 		dismiss_destroyed(known, wall, pool_note_destroyed(&peer->entry->card));
 }
 
+static const struct card *find_daemon(const struct catalog *catalog, const struct id *preferred)
+{
+	const struct catalog_peer *listed = catalog_find(catalog, preferred);
+
+	if (listed && known_is_permanent(&listed->entry->card))
+		return &listed->entry->card;
+	CATALOG_EACH (peer, catalog)
+		if (known_is_permanent(&peer->entry->card))
+			return &peer->entry->card;
+	return NULL;
+}
+
+void known_stores_observe_daemon(struct known_stores *known, msec now, const struct catalog *catalog)
+{
+	struct last_daemon *last = &known->last_daemon;
+	struct version version;
+	struct pool_note note;
+	bool is_goodbye = false;
+
+	if (last->revision == catalog->revision)
+		return;
+	const struct card *card = find_daemon(catalog, &last->peer);
+
+	last->revision = catalog->revision;
+	if (card) {
+		*last = (struct last_daemon){LAST_DAEMON_LISTED, catalog->revision, card->peer, card->version.update,
+			.has_pool = pool_note_read(card, &note)};
+		snprintf(last->host, sizeof last->host, "%s", card->host ? card->host : "");
+	} else if (last->state != LAST_DAEMON_NONE) {
+		last->gone_at = last->state == LAST_DAEMON_LISTED ? now : last->gone_at;
+		(void)catalog_version(catalog, &last->peer, &version, &is_goodbye);
+		last->state = (is_goodbye || catalog_find(catalog, &last->peer)) && !last->has_pool ? LAST_DAEMON_NONE
+												    : LAST_DAEMON_GONE;
+	}
+}
+
 msec known_stores_deadline(const struct known_stores *known, const struct catalog *catalog)
 {
 	return known->revision == catalog->revision ? MSEC_NEVER : known->scan_at;
@@ -411,6 +447,8 @@ void known_stores_dismiss(struct known_stores *known, msec wall, const struct id
 {
 	struct seen_store *store = id_table_get(&known->stores, id);
 
+	if (known->last_daemon.state == LAST_DAEMON_GONE && id_equal(id, &known->last_daemon.peer))
+		known->last_daemon.state = LAST_DAEMON_NONE;
 	if (!store || store->version.update > seen)
 		return;
 	store->version.update = store->dismissed = seen;

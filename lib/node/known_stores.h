@@ -57,6 +57,17 @@ struct seen_store {
 	char listed[]; /* a store: see discovery/group_name.h. A daemon: its host name or short id. A producer: its stream */
 };
 
+/* A node that keeps no table still remembers one daemon, so that the loss of all daemons can be reported. */
+struct last_daemon {
+	enum { LAST_DAEMON_NONE, LAST_DAEMON_LISTED, LAST_DAEMON_GONE } state;
+	uint64_t revision; /* of the catalog at the last look */
+	struct id peer;
+	uint64_t seen; /* the `update` of its version */
+	msec gone_at; /* monotonic clock */
+	bool has_pool;
+	char host[ENTRY_HOST_MAX + 1];
+};
+
 /* Zero-initialised: empty. */
 struct known_stores {
 	struct id_table
@@ -65,6 +76,7 @@ struct known_stores {
 	uint64_t first_unstored; /* set by the owner: the first of node_known_changes that its disk lacks; 0: it has no disk */
 	uint64_t revision; /* of the catalog at the last scan */
 	msec scan_at;
+	struct last_daemon last_daemon;
 };
 
 /* The table that the node reports (REPORT_OF_KNOWN_STORES, REPORT_OF_ABSENT). Only the node's owner fills it. */
@@ -90,6 +102,8 @@ bool known_is_permanent(const struct card *card); /* a daemon that serves someth
 
 /* Call it in every turn. It scans a changed catalog, at an average of at most one peer per millisecond. */
 void known_stores_observe(struct known_stores *known, msec now, const struct catalog *catalog);
+/* Call it after every change of the catalog. A daemon without a pool is forgotten when it stops cleanly. */
+void known_stores_observe_daemon(struct known_stores *known, msec now, const struct catalog *catalog);
 msec known_stores_deadline(const struct known_stores *known, const struct catalog *catalog);
 /* Returns the msec since a node last listed it. */
 msec known_stores_age(const struct seen_store *store, msec wall);

@@ -16,6 +16,11 @@ void node_memory_set_quota(struct node *node, const struct id *group, uint64_t q
 	memory_budget_set_quota(node->groups, group, quota);
 }
 
+uint64_t node_memory_quota(const struct node *node, const struct id *group)
+{
+	return memory_budget_quota(node->groups, group);
+}
+
 struct memory_totals node_memory_totals(const struct node *node)
 {
 	return memory_budget_totals(node->groups);

@@ -9,6 +9,7 @@
 
 void node_memory_set_limit(struct node *node, uint64_t limit);
 void node_memory_set_quota(struct node *node, const struct id *group, uint64_t quota);
+uint64_t node_memory_quota(const struct node *node, const struct id *group);
 struct memory_totals node_memory_totals(const struct node *node);
 struct memory_account *node_memory_account(const struct node *node); /* borrowed */
 void node_memory_remind(struct node *node, link_id link); /* see memory_budget_remind */

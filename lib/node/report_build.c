@@ -369,11 +369,33 @@ static void add_known_stores(struct builder *builder)
 	}
 }
 
+static void add_last_daemon(struct builder *builder)
+{
+	const struct last_daemon *last = &builder->node->known_stores.last_daemon;
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(&last->peer, id);
+	if (last->state == LAST_DAEMON_GONE)
+		add_item(builder,
+			&(struct report_item){.kind = REPORT_ABSENT,
+				.absent = {.id = last->peer,
+					.kind = KNOWN_DAEMON,
+					.name = bytes_of_text(last->host[0] ? last->host : id),
+					.host = name_or_empty(last->host),
+					.peer = last->peer,
+					.fate = FATE_VANISHED,
+					.is_durable = true,
+					.seen = last->seen,
+					.age = msec_max(builder->now - last->gone_at, 0)}});
+}
+
 static void add_absent(struct builder *builder)
 {
 	const struct id_table *known = &builder->node->known_stores.stores;
 	msec wall = catalog_wall(&builder->node->catalog, builder->now);
 
+	if (known->count == 0)
+		add_last_daemon(builder);
 	for (size_t i = 0; i < known->count; i++) {
 		const struct seen_store *seen = known->slot[i].value;
 

@@ -68,6 +68,7 @@ enum fault_code {
 	FAULT_DISK, /* a write waits for space, or does not finish */
 	FAULT_DISK_STALLED, /* a write that belongs to no store or spool does not finish */
 	FAULT_NO_EXPECT, /* require-expect keeps the replica from bootstrapping, and it has not joined a history */
+	FAULT_ARCHIVE, /* it lasts until the operator removes the archive */
 };
 
 enum backlog_kind { BACKLOG_GROUP, BACKLOG_SPOOL, BACKLOG_FILE, BACKLOG_QUEUE, BACKLOG_INBOX, BACKLOG_NODE, BACKLOG_KINDS };

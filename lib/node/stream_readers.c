@@ -10,6 +10,7 @@
 
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
 #include "node/node_memory.h"
 #include "streams/records/record_cursor.h"
 
@@ -251,6 +252,10 @@ void stream_readers_on_answer(struct stream_readers *readers, msec now, const st
 
 void stream_readers_turn(struct stream_readers *readers, msec now)
 {
+	const struct store_settings *logged = &group_settings_logged(readers->group)->values;
+
+	if (store_settings_has(logged, SETTING_ATTEMPTS))
+		delivery_set_attempts(readers->delivery, logged->attempts);
 	take_events(readers, now);
 	memory_claim_set(&readers->state_claim, stream_state_memory(group_state(readers->group)));
 	delivery_turn(readers->delivery, now);

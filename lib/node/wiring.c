@@ -475,4 +475,5 @@ void node_settle(struct node *node, msec now)
 		node_introduce_groups(node, now);
 	node_names_review(node, now);
 	node_refusal_review(node, now);
+	known_stores_observe_daemon(&node->known_stores, now, &node->catalog);
 }

@@ -100,7 +100,7 @@ without_reader() {
 	for words in "consume s -c 0" "map watch s -c 0" "catalog ping x -c 0" "group log g -c 0" "catalog wait --tag x=0" "catalog wait --stream x=0" "map serve s --expect 0" "pqueue serve s --capacity 0"; do
 		read -r -a arguments <<<"$words"
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}"
-		[[ ${lines[0]} == *"'0' is not a positive number" ]]
+		[[ ${lines[0]} == *"'0' is not a positive number"?( or none) ]]
 	done
 	run -64 mosaik-produce --max-stall 0 s
 	run -69 mosaik-consume -w 100ms first second

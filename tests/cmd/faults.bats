@@ -16,14 +16,14 @@ stores=(map set vec cell once pqueue group stream)
 cells() {
 	local kind
 	for kind in "${stores[@]}"; do
-		echo "quorum|no-quorum: $kind '$kind' has no|store_online.kind=\"$kind\".* 0|StoreOffline"
+		echo "quorum|no-quorum: $kind '$kind' has no|store_online.kind=\"$kind\".* 0|NoQuorum"
 		echo "death|absent: no node serves $kind '$kind'|absent.kind=\"$kind\",name=\"$kind\".* 1|Absent"
 		echo "disk|$kind '$kind' .*full disk|store_disk_fault.kind=\"$kind\".* 1|DiskFault"
 		echo "failure|absent: no node serves $kind '$kind'.* storage error|absent.kind=\"$kind\".* 1|Absent"
 		echo "rollback|replaced: $kind '$kind' has lost writes|absent.kind=\"$kind\".* 1|Absent"
 	done
 	cat <<-'END'
-		quorum|no-quorum: the lock group has no|store_online.kind="locks".* 0|StoreOffline
+		quorum|no-quorum: the lock group has no|store_online.kind="locks".* 0|NoQuorum
 		quorum|stalled: the spool .* of stream 'stream' reaches no leader, with 1 record|backlog_stalled.*"spool". 1|Stalled
 		quorum|stalled: the spool .*/follower of stream 'stream' reaches no leader|backlog_stalled.*/follower".* 1|Stalled
 		death|absent: the publisher of the spool .*/follower|backlog_stalled.*/follower".* 1|Stalled
@@ -152,7 +152,7 @@ open_page() {
 # Time runs 60 times faster in the rules.
 start_prometheus() {
 	prometheus_at=$(free_address)
-	sed -E 's/(for: |\[)([0-9]+)m/\1\2s/g; s/_seconds > [0-9]+/& \/ 60/' "$BATS_TEST_DIRNAME/../../cmd/package/alerts.yml" >rules.yml
+	sed -E 's/(for: |\[)([0-9]+)m/\1\2s/g; s/\) > 60+$/& \/ 60/' "$BATS_TEST_DIRNAME/../../cmd/package/alerts.yml" >rules.yml
 	cat >prometheus.yml <<-END
 		global: {scrape_interval: 500ms, evaluation_interval: 500ms}
 		rule_files: [rules.yml]
@@ -795,7 +795,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually mosaik-status
 }
 
-@test "advice has no name that a shell would interpret" {
+@test "advice quotes a name that a shell would interpret" {
 	daemon hub
 	for name in plain 'a;b'; do
 		ready mosaik-map serve "$name" --lan --data "$name" </dev/null
@@ -803,7 +803,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 		stop "$pid"
 	done
 	eventually reports "map 'plain'.*dismiss plain'$"
-	eventually reports "map 'a;b'.*dismiss NAME'$"
+	eventually reports "map 'a;b'.*dismiss a[\\];b'$"
 }
 
 @test "a deleted segment stays a problem after a restart, before its group returns" {

@@ -281,7 +281,7 @@ load gateway
 	post 410 stream/s/read '{"from":1,"run":1}' '*"gap"*'
 	mosaik-stream trim s 6
 	post 410 stream/s/read '{"from":5}' '*"missed"*'
-	post 200 stream/s/info '' '{"first":6,"next":6,*,"run_first":0}'
+	post 200 stream/s/info '' '{"first":6,"next":6,*,"run_first":0,*}'
 	seq 20000 | mosaik-produce -q --replicated s
 	get 200 stream/s/read -d '' -o lines
 	jq -r .data lines | cmp - <(seq 20000)

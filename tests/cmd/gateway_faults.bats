@@ -69,6 +69,20 @@ load gateway
 	[ "$exit_status" = 77 ]
 }
 
+@test "edit needs the permission of create, and info that of a read" {
+	mosaik-access init ca --enforce
+	mosaik-access issue ca db --allow all >db.host
+	mosaik-access issue ca web --allow serve:map/own --allow write:map/other >web.host
+	export MOSAIK_HOST_FILE=db.host
+	daemon 'map own' 'map other' 'map hidden'
+	(umask 077 && echo "$MOSAIK_NETWORK" >web)
+	MOSAIK_HOST_FILE='' XDG_STATE_HOME=$PWD/web.state gateway g --allow-create --network-file web --no-local -p "$daemon_address"
+	eventually post 200 map/own/edit '{"quota":"1M"}'
+	post 200 map/own/info '' '*"quota":1048576*'
+	post 403 map/other/edit '{"quota":"1M"}' '*lacks serve:map/other*'
+	post 403 map/hidden/info '' '*lacks read:map/hidden*'
+}
+
 @test "a write to a frozen replica is unknown, and a write that was never sent is not applied" {
 	daemon 'cell c'
 	gateway g -W 1

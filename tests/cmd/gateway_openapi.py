@@ -182,7 +182,13 @@ def use_pool(call: Gateway) -> None:
                "map": {"types": "str:json", "replicas": 1, "on": "bootstrap"}}
     for kind in "map", "set", "vec", "cell", "once", "pqueue", "stream":
         call(f"{kind} create", 409)
+        call(f"{kind} edit", 409, replicas=1)
+        call(f"{kind} info")
         call.request(f"/v1/{kind}/{{name}}/create.json", 200, options.get(kind, {}), "placed")
+        call.request(f"/v1/{kind}/{{name}}/create.json", 200, {"if_absent": True, "replicas": 3}, "placed")
+        for edit in [{"keep": 60}, {"keep": "none"}] if kind == "stream" else [{"quota": 1 << 21}, {"quota": "none"}]:
+            call.request(f"/v1/{kind}/{{name}}/edit.json", 200, edit, "placed")
+            call.request(f"/v1/{kind}/{{name}}/info.json", 200, {}, "placed")
         call.request(f"/v1/{kind}/{{name}}/destroy.json", 200, {"force": True}, "placed")
 
 

@@ -2,6 +2,7 @@
 # The status page in headless Chromium. With SCREENSHOTS=DIRECTORY, the test saves a picture of each state.
 load helper
 load browser
+load pool
 
 fits_screens() { # STATE
 	local width scheme
@@ -17,6 +18,21 @@ fits_screens() { # STATE
 start_gateway() {
 	ready mosaik-gateway --listen "$address" --token-file token >/dev/null 2>gateway.err
 	gateway=$pid
+}
+
+# answer_with ARGUMENTS: the page receives this Response from now on, as from a faulty proxy.
+answer_with() { browser eval "fetch = async () => new Response($1)"; }
+
+# has_cell TABLE ROW HEADING TEXT
+has_cell() {
+	local rows="[...document.querySelectorAll('#$1 tr')]"
+	local column="[...${rows}[0].cells].findIndex(cell => cell.textContent === '$3')"
+	holds "$rows.find(row => row.cells[0].textContent === '$2').cells[$column].textContent === '$4'"
+}
+
+filter_by() {
+	browser eval 'filter.focus(); filter.select()'
+	browser type "$1"
 }
 
 @test "the page asks for the token, shows names as text, and reports a killed replica and stale data" {
@@ -37,6 +53,10 @@ start_gateway() {
 	browser open "http://$address/"
 	eventually shows '#login' 'Enter the token'
 	browser type wrong
+	eventually shows '#login' 'refused the token'
+	browser type "$(<token)"
+	eventually shows '#verdict' healthy
+	browser eval 'sessionStorage.setItem("mosaik-token", "x".repeat(40000))' # status 431
 	eventually shows '#login' 'refused the token'
 	browser type "$(<token)"
 	eventually shows '#verdict' healthy
@@ -62,8 +82,8 @@ start_gateway() {
 	eventually shows '#hosts .bad' web3
 	eventually shows '#stores tr' 'confdegradedno crash2 of 3'
 	fits_screens degraded
-	browser eval 'filter.focus()'
-	browser type 'MAP conf'
+	has_cell stores conf Hosts 'web1, web2, web3'
+	filter_by 'MAP conf'
 	eventually shows '#stores' '1 of 3 rows'
 	run ! shows '#stores' 'lock group'
 
@@ -73,6 +93,60 @@ start_gateway() {
 	fits_screens stale
 	start_gateway
 	eventually holds 'document.getElementById("stale").hidden'
+
+	answer_with '"<html>"'
+	eventually shows '#stale' 'cannot read the answer'
+	answer_with 'new ReadableStream({pull: stream => stream.error(new TypeError("network error"))})'
+	eventually shows '#stale' 'was cut off'
+	answer_with '"{}"'
+	eventually shows '#stale' 'cannot read the answer'
+	answer_with '"", {status: 403}'
+	eventually shows '#login' 'refused the token'
+	browser errors
+	[ "$result" = '[]' ]
+}
+
+@test "the page shows the hosts of placed stores and running jobs, and a redraw keeps the selection" {
+	command -v chromium >/dev/null || skip "needs chromium"
+	start h1 --tag first
+	mosaik map create near --on first
+	start h10 --tag second
+	eventually mosaik pqueue create jobs --on second
+	seq 3 | mosaik pqueue add jobs 1 - >keys
+	background mosaik pqueue work jobs -- tail --pid $$ -f /dev/null 2>worker.err
+	(umask 077 && openssl rand -hex 16 >token)
+	address=$(free_address)
+	start_gateway
+	start_browser
+	browser open "http://$address/"
+	eventually shows '#login' 'Enter the token'
+	browser type "$(<token)"
+
+	eventually has_cell stores near Hosts h1
+	eventually has_cell stores jobs Hosts h10
+	eventually has_cell stores 'pool registry' Kind pool
+	holds '![...document.querySelectorAll("#stores td")].some(cell => cell.textContent === "all")'
+	eventually has_cell backlogs jobs Running 1
+	eventually has_cell backlogs jobs Waiting 2
+
+	filter_by h1
+	shows '#stores' near
+	run ! shows '#stores' jobs
+	run ! shows '#addresses' h10
+	filter_by h10
+	shows '#stores' jobs
+	run ! shows '#stores' near
+	filter_by ' '
+
+	# A figure of the selected row changes; then a row appears above the selected one.
+	browser eval 'getSelection().selectAllChildren(document.querySelector("#backlogs td"))'
+	mosaik pqueue add jobs 1 4 >>keys
+	eventually has_cell backlogs jobs Waiting 3
+	holds 'getSelection().toString().trim() === "jobs"'
+	browser eval 'getSelection().selectAllChildren(document.querySelector("#stores [data-key=near] td"))'
+	mosaik map create earlier --on first
+	eventually has_cell stores earlier Hosts h1
+	holds 'getSelection().toString().trim() === "near"'
 	browser errors
 	[ "$result" = '[]' ]
 }

@@ -25,10 +25,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "${lines[1]}" = 'try: mosaik-map incr -h' ]
 	advises 'lower case' map SET m k v
 	advises 'map put' set color blue
-	advises 'map serve' set color blue
+	advises 'map create' set color blue
 	advises 'pqueue add' lpush jobs x
 	advises 'producers need --replicated' stream serve -n demo --data d s
-	advises "must be running, and 'work STORE -- CMD'" pqueue push -n demo jobs x
+	advises "creates a queue, and 'work STORE -- CMD'" pqueue push -n demo jobs x
 	advises '--file' produce -l app.log s
 	advises 'sh -c' group lock cron -c true
 	advises '--file' produce -n demo --follow app.log s
@@ -41,6 +41,18 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 		run -64 mosaik $words -n demo
 		[[ ! $output =~ \'(trim|del|clear|remove)\' ]]
 	done
+}
+
+@test "the usual words for deleting and listing stores lead to destroy and catalog stores" {
+	local kind word
+	for kind in map set vec cell once pqueue stream; do
+		for word in delete rm purge; do advises "'destroy ST" "$kind" "$word" s; done
+		advises "'create STORE'" "$kind" new s
+	done
+	advises 'map destroy' delete s
+	advises "'mosaik catalog stores'" stream ls
+	advises "'mosaik catalog stores'" catalog maps
+	advises "'mosaik pqueue create STORE'" queue add jobs x
 }
 
 @test "the launcher knows where the verb of every program belongs" {
@@ -61,10 +73,14 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[[ $output == *'mosaik stream create s'* ]]
 }
 
-@test "beside daemons with data, a missing store names a serve line" {
-	advises_line() { mosaik-produce --replicated -m tea s 2>&1 | grep "'serve stream s --keep 7d --expect $1' to mosaik.conf"; }
+@test "beside daemons without a pool, a missing store names --pool, and a missing group a serve line" {
+	advises_line() { mosaik-group status g 2>&1 | grep "'serve group g --expect $1' to mosaik.conf"; }
 	ready mosaik-bootstrap --data a >/dev/null 2>a.err
 	eventually advises_line 1
+	run -69 mosaik-produce --replicated -m tea s
+	[[ $output == *"restart the daemons with --pool"*"and run 'mosaik stream create s'"* ]]
+	run -69 mosaik-stream create s -w 0
+	[[ $output == *'restart the running daemons with --pool'* ]]
 	for name in b c; do ready mosaik-bootstrap --data $name >/dev/null 2>$name.err; done
 	eventually advises_line 3
 }
@@ -572,10 +588,10 @@ positions_work() { # REWIND_COMMAND...
 	[[ $output == *'another order'* ]]
 	for separator in ',' '\t'; do
 		rows='ID,Rank,Task\r\n7,1,x\r\n8,1,y\r\n'
-		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header
+		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header --replace
 		warns --header "Name${separator}2024\r\n" mosaik-map load m
 	done
-	warns 'line 2 repeats a key' '1\tj1\tx\n1\tj1\ty\n' mosaik-pqueue load q
+	warns 'line 2 repeats a key' '1\tj1\tx\n1\tj1\ty\n' mosaik-pqueue load q --replace
 	warns 'line 1 is used like the others' 'Server\r\nweb1\r\n' mosaik-pqueue add q 1 -
 	# Comparing all keys would take quadratic time.
 	warns 'line 10003 repeats a key' "$(seq -f %g,1 10001)\n10001,2\n10000,2\n" mosaik-map load m

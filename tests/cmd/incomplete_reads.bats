@@ -181,3 +181,41 @@ both_are_read() { [ "$(mosaik-consume --from begin --to end --min-producers 2 s 
 	status_of "$pid"
 	[ "$exit_status" = 74 ]
 }
+
+@test "neither does one whose pipe is closed together with the signal" {
+	mkfifo input
+	exec 8<>input
+	background mosaik-produce s <input 8>&- 2>producer.err
+	producer=$pid
+	background mosaik-consume -e s >out 2>consumer.err 8>&-
+	seq 3 >&8
+	eventually grep -x 3 out
+	kill -STOP "$producer"
+	exec 8>&-
+	kill "$producer"
+	kill -CONT "$producer"
+	status_of "$pid"
+	[ "$exit_status" = 74 ]
+}
+
+@test "neither does one that has not read all lines of a followed file" {
+	seq 100000 >app.log
+	background mosaik-produce --data spool --file app.log --rate 20/s s 2>producer.err
+	producer=$pid
+	background mosaik-consume -e s >out 2>consumer.err
+	eventually grep -x 1 out
+	kill "$producer"
+	status_of "$pid"
+	[ "$exit_status" = 74 ]
+}
+
+@test "neither does a collector" {
+	background mosaik-produce --data source --follow -m record logs 2>source.err
+	background mosaik-produce --data collected --keep 1G --collect logs all 2>collector.err
+	collector=$pid
+	background mosaik-consume --from begin -e all >out 2>consumer.err
+	eventually grep record out
+	kill "$collector"
+	status_of "$pid"
+	[ "$exit_status" = 74 ]
+}

@@ -37,8 +37,9 @@ is_isolated() {
 
 @test "a network on one host is not isolated by a dead peer" {
 	lone_consumer
-	at 1 mosaik status
-	at 1 mosaik status -p 127.0.0.1:9
+	lacks_only_servers() { at 1 mosaik status -j "$@" | jq -e '[.problems[].problem] == ["no-server"]'; }
+	lacks_only_servers
+	lacks_only_servers -p 127.0.0.1:9
 	at 1 mosaik-catalog wait --absent --group conf -p 127.0.0.1:9
 	ready ip netns exec "mosaik-$$-1" mosaik-bootstrap -b '*:6677' >/dev/null
 	lacks_only_locks() { at 1 mosaik status -j "$@" | jq -e '[.problems[].problem] == ["no-majority"]'; }

@@ -37,6 +37,19 @@ text_of() { head -c "$1" /dev/zero | tr '\0' "${2:-x}"; }
 	[[ $output == *"at most 1023 tags"* ]]
 }
 
+@test "a configuration with far too many tags is refused at once" {
+	seq -f 'tag t%.0f' 80000 >conf
+	run -78 timeout "$(scaled 20)" mosaik-bootstrap --config conf --check
+	[[ $output == *"at most 1023 tags"* ]]
+}
+
+@test "dump --archive reads only the start of a file that is no archive" {
+	mkfifo endless
+	background head -c 1M /dev/zero 1<>endless
+	run -65 timeout "$(scaled 20)" mosaik-map dump --archive endless 5<>endless
+	[[ $output == *"is not an archive"* ]]
+}
+
 @test "tickets" {
 	local head size
 	head=$(printf '{"alg":"EdDSA"}' | base64 | tr -d =)

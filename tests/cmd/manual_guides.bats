@@ -67,12 +67,13 @@ try_report() { try "$@" || try "$@"; }
 	local daemons=()
 	share_host
 	for data in lost1 lost2 here/data; do
-		background mosaik-bootstrap --data "$data" -b "$(free_address)" --serve 'map conf --expect 3' >/dev/null 2>>daemons.err
+		background mosaik-bootstrap --data "$data" -b "$(free_address)" --pool --expect 3 --name "${data##*/}" >/dev/null 2>>daemons.err
 		daemons+=("$pid")
 	done
-	mosaik-map put conf motd hello -w "$(scaled 30)"
+	mosaik-map create conf -W "$(scaled 60)"
+	mosaik-map put conf motd hello
 	eventually has_stored 1 here/data mosaik-map recover conf
-	eventually is_healthy
+	eventually is_healthy 3
 	kill -KILL "${daemons[@]:0:2}"
 	kill "${daemons[2]}"
 	for daemon in "${daemons[@]}"; do status_of "$daemon"; done
@@ -131,14 +132,16 @@ has_conflict() {
 	[ "$output" = hello ]
 }
 
-@test "mosaik.conf(5): the daemon serves the stores of the sample file" {
+@test "mosaik.conf(5): the daemon accepts the sample file, and serves the stores of the sample lines" {
 	share_host
+	mosaik-key gen payroll.key >/dev/null
 	block ini "$man/mosaik.conf.5.md" |
-		sed "s|/etc/mosaik/network|$PWD/net|; s/^peer .*/peer $(free_address)/; s/^metrics .*/metrics $(free_address)/" >conf
+		sed "s|/etc/mosaik/network|$PWD/net|; s|/etc/mosaik/|$PWD/|
+			s/^peer .*/peer $(free_address)/; s/^metrics .*/metrics $(free_address)/" >conf
 	ready env -u MOSAIK_NETWORK_FILE mosaik-bootstrap --config conf -b "$(free_address)" >/dev/null 2>daemon.err
 	lists_store() { mosaik-catalog groups -o name | grep "^$1"; }
-	eventually lists_store 'map conf str:json'
-	eventually lists_store 'pqueue jobs'
+	eventually lists_store 'map payroll str:json'
+	eventually lists_store audit
 }
 
 @test "mosaik-security(7)" {

@@ -43,6 +43,13 @@ check_worker_continues_after_a_failing_job() {
 	[ "$(mosaik-pqueue get jobs broken -o key)" = broken ]
 }
 
+check_backup_timer_saves_the_stores() {
+	awk '/^# \/etc\/systemd/ { unit = $2; sub(/.*\//, "", unit) } /^```/ { unit = "" } unit { print >unit }' "$guide"
+	! command -v systemd-analyze || systemd-analyze verify ./mosaik-backup.{service,timer}
+	eval "$(sed -n '/^ExecStart=/,$ { s/^ExecStart=//; s/\$\$/$/; s/%%/%/; p }' mosaik-backup.service)"
+	[ "$(mosaik-backup list ./[A-Z]??.mosaik -o name | sort | xargs)" = 'conf logs' ]
+}
+
 @test "mosaik-guide(7)" {
 	local address task tasks
 	address=$(free_address)
@@ -53,6 +60,7 @@ check_worker_continues_after_a_failing_job() {
 	for task in "${tasks[@]}"; do try_task "$task"; done
 	join_terminal net
 	check_worker_continues_after_a_failing_job
+	LC_ALL=C check_backup_timer_saves_the_stores
 }
 
 check_watcher_is_atomic_and_ignores_deletions() {
@@ -109,9 +117,10 @@ check_failed_export_and_import_destroy_nothing() {
 }
 
 @test "mosaik-recipes(7), also under failures" {
-	sed '/^## Clean up/,$d' "$recipes" >recipes.md
+	sed "s/127\.0\.0\.1:/$host_a:/; /^## Clean up/,\$d" "$recipes" >recipes.md
 	try recipes.md
 	join_terminal office.net
+	mosaik-group lock backup --expect 2 -W "$(scaled 60)" -- true
 	check_watcher_is_atomic_and_ignores_deletions
 	check_daily_job_runs_once_and_causes_no_mail
 	check_failed_export_and_import_destroy_nothing

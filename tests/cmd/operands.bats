@@ -23,6 +23,7 @@ required_options() { # PROGRAM VERB OPERANDS
 	'catalog wait '*) echo --peers 1 ;;
 	'group wait '*) echo --leader ;;
 	'stream serve '*) echo --data data --keep 1G ;;
+	*' edit '*) echo --replicas 1 ;;
 	*' cas '*) echo --from 1 --to 2 ;;
 	*' recover '*) echo --data data ;;
 	esac

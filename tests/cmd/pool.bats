@@ -48,7 +48,7 @@ load pool
 	run -0 --separate-stderr mosaik stream create orders --keep 1w
 	[ -z "$stderr" ]
 	run -65 --separate-stderr mosaik stream create orders --keep 1G
-	[[ $stderr == *"its --keep was 7d, not 1G"* ]]
+	[[ $stderr == *"its --keep is 7d, not 1G"* ]]
 	run -65 mosaik stream create orders --keep 7d --replicas 3
 	[ "$(mosaik consume orders --peek --from begin --to end)" = first ]
 }
@@ -256,7 +256,7 @@ load pool
 	[ "$(post open map/conf/create '{"types":"str:json"}')" = 200 ]
 	[ "$(post open map/conf/put '{"key":"k","value":1}')" = 200 ]
 	mosaik map create conf -T str:json
-	[ "$(post open map/conf/create '{}')" = 409 ]
+	[ "$(post open map/conf/create '{"types":"str:str"}')" = 409 ]
 	[ "$(post open stream/orders/create '{"keep":"7d","replicas":3}')" = 503 ]
 	[ "$(post open stream/orders/create '{"keep":"100m"}')" = 400 ]
 	[ "$(post open stream/orders/create '{"keep":"30"}')" = 400 ]

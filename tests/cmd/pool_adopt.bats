@@ -156,5 +156,5 @@ served_map() {
 	start h4 --config h4.conf
 	mosaik map adopt conf
 	has_copies 4
-	grep 'was adopted with the --quota of another' h?.err
+	grep "was adopted with the setting 'quota' of another" h?.err
 }

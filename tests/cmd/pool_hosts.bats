@@ -89,10 +89,11 @@ load pool
 	mosaik map create conf --replicas 1
 	mosaik map put conf k v
 	host=$(column conf hosts)
+	mosaik map create later # every host founds it, so each has stored that the earlier record is committed
 	for each in h1 h2 h3; do crash "$each"; done
 	start "$host" --expect 3
 	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
-	has_column conf source,state $'placed\tlive'
+	eventually has_column conf source,state $'placed\tlive'
 }
 
 @test "destroy waits for a dead sole host until it is removed" {

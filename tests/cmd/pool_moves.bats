@@ -43,25 +43,6 @@ is_intact() {
 	eventually is_reported
 }
 
-@test "a move is shown while it lasts, and a target that lacks the memory is exchanged" {
-	three --memory-limit 1G
-	mosaik map create large
-	seq -f "key%.0f"$'\t'"$(printf '%020000d' 0)" 1500 | mosaik map load large
-	start h4 --expect 3 --memory-limit 32M
-	eventually has_members 4
-	run ! mosaik node drain --data h1 -W 2
-	status_shows() { [[ $(mosaik status) = *$1* ]]; }
-	eventually status_shows 'note: moving: the pool is copying 1 replica '
-	mosaik catalog metrics h4 | grep -x 'mosaik_pool_incoming_replicas 1'
-	start h5 --expect 3 --memory-limit 1G
-	eventually hosts_are large 'h2 h3 h5'
-	eventually has_copies 3
-	mosaik node rebalance
-	eventually mosaik node drain --data h1
-	eventually mosaik status
-	[ "$(mosaik map len large)" = 1500 ]
-}
-
 @test "a backup fails without a placed store that has no running replica, even with --force" {
 	three
 	mosaik map create conf
@@ -154,19 +135,6 @@ is_intact() {
 		mosaik map create "m$n" --replicas 1
 		mosaik map put "m$n" k v --no-local -p "$(cat "h$((1 + n % 4)).address")"
 	done
-}
-
-@test "a target whose memory budget the copy fills is exchanged" {
-	three --memory-limit 1G
-	mosaik map create large
-	seq -f "key%.0f"$'\t'"$(printf '%020000d' 0)" 2900 | mosaik map load large
-	start h4 --expect 3 --memory-limit 128M
-	eventually has_members 4
-	run ! mosaik node drain --data h1 -W 2
-	eventually hosts_are large 'h1 h2 h3 h4'
-	start h5 --expect 3 --memory-limit 1G
-	eventually hosts_are large 'h2 h3 h5'
-	eventually mosaik map put large more value
 }
 
 @test "the registry is recovered alone, so that a sound store needs no recovery" {

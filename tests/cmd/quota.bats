@@ -40,7 +40,7 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	entries $'1\tkey' 100 | mosaik-pqueue load s
 	crash daemon
 	daemon {map,pqueue}' s --quota 64K'
-	eventually status_shows "map 's' takes about 100% of its quota"
+	eventually sh -c "mosaik status | grep -E \"map 's' takes about (1[1-9]|[2-9][0-9])[05]% of its quota\""
 	refused mosaik-map put s new value
 	[[ $output = *'nothing was changed'* ]]
 	entries key 100 | mosaik-map load s
@@ -187,7 +187,7 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	entries key 1200 | mosaik-map load s
 	mosaik-backup save saved s
 	refused mosaik-backup restore saved s
-	[[ $output = *'raise --quota or the memory limit, or clear the store first'* ]]
+	[[ $output = *'a replica is served with --quota'* && $output != *' edit '* ]]
 	entries more 600 >input
 	eventually sh -c 'mosaik-map load s <input'
 }

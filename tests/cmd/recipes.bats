@@ -1,12 +1,15 @@
 #!/usr/bin/env bats
 # The recipes of mosaik-produce(1) and mosaik-logfiles(7), with stops and restarts. The commands are taken from the pages.
 load helper
+load ../roots
 
-# recipe WORDS: prints the one command of the recipes that contains WORDS.
+without_pool='s/ --replicated//; s/--to end logs/--to end all-logs/'
+
+# recipe WORDS: prints the one command of the recipes that contains WORDS, after the sed script in $variant.
 recipe() {
 	local line man=$BATS_TEST_DIRNAME/../../man
 	line=$(sed -n '/^\.Sh RECIPES/,/^\.Sh STATISTICS/p; /^## Collect logs/,/^## /p' "$man/mosaik-produce.1" "$man/mosaik-logfiles.7.md" |
-		sed -e '/\\e$/{N;s/\\e\n *//}' | sed -n 's/ &$//; s/^[a-z]*\$ //p' | grep -F -- "$1")
+		sed -e '/\\e$/{N;s/\\e\n *//}' | sed -n 's/ &$//; s/^[a-z]*\$ //p' | grep -F -- "$1" | sed "${variant:-}")
 	[ -n "$line" ] && [ "$(wc -l <<<"$line")" = 1 ] && echo "$line"
 }
 
@@ -52,11 +55,17 @@ END
 	touch started finished hold
 }
 
+start_log_stream() {
+	ready mosaik-bootstrap --pool -q >/dev/null
+	finish 'stream create'
+}
+
 @test "the archive service of mosaik-operations(7) keeps its lines through a full disk" {
 	local page=$BATS_TEST_DIRNAME/../../man/mosaik-operations.7.md service
 	ARGS=$(sed -n "s/^echo 'ARGS=\(.*\)' .*archive.env$/\1/p" "$page")
 	export ARGS
 	service=$(sed -n '/ExecStart=.*all.log/{s/\$\$/$/; s/.*"\(.*\)".*/\1/p}' "$page")
+	start_log_stream
 	rotate 1 3
 	start --file
 	ln -s /dev/full all.log
@@ -66,7 +75,45 @@ END
 	eventually cmp all.log log/app.log
 }
 
-@test "log recipe: every line is archived once across graceful restarts" {
+@test "the producer service of mosaik-operations(7) ships files and enqueued lines, also after a restart" {
+	local commands producer enqueue
+	commands=$(cd "$BATS_TEST_DIRNAME/../.." && sh_block man/mosaik-operations.7.md 'mosaik@logs')
+	commands=$(sed 's|/etc/mosaik/||; s|/var/log/app|log|; s|runuser.* -- ||; s|/var/lib/mosaik-app/logs/||' <<<"$commands")
+	enqueue=$(tail -n 1 <<<"$commands")
+	ready mosaik-bootstrap --pool -q >/dev/null
+	bash -ec "$(sed '/^mkdir/,$d' <<<"$commands")"
+	producer="set -f; exec mosaik $(sed 's/^ARGS=//' logs.env)"
+	rotate 1 1
+	start '--as archive'
+	background sh -c "$producer"
+	bash -ec "$enqueue"
+	eventually has_lines all.log 2
+	stop TERM "$pid"
+	bash -ec "${enqueue/hello/again}"
+	background sh -c "$producer"
+	eventually has_lines all.log 3
+	[ "$(sort all.log | xargs)" = '1 again hello' ]
+}
+
+@test "log recipe: the stream has every line once although the producer is killed" {
+	start_log_stream
+	rotate 1 1000
+	start --file
+	local producer=$pid
+	start '--as archive'
+	eventually has_lines all.log 1000
+	stop KILL "$producer"
+	rotate 1001 2000
+	echo 'ERROR last' >>log/app.log
+	start --file
+	eventually has_lines all.log 2001
+	cmp all.log <(seq 2000 && echo 'ERROR last')
+	finish '--from -1h' >errors
+	[ "$(cat errors)" = 'ERROR last' ]
+}
+
+@test "log recipe without a pool: every line is archived once across graceful restarts" {
+	local variant=$without_pool
 	rotate 1 1000
 	start --file
 	local producer=$pid
@@ -85,8 +132,8 @@ END
 	cmp all.log <(seq 4000)
 }
 
-@test "log recipe: no line is lost when either side is killed" {
-	local producer archive round
+@test "log recipe without a pool: no line is lost when either side is killed" {
+	local variant=$without_pool producer archive round
 	start --file
 	producer=$pid
 	start '--as archive'
@@ -108,7 +155,8 @@ END
 	[ ! -s unmatched ] || grep -qx "[0-9]\{1,5\}$(cat unmatched)" all.log
 }
 
-@test "log recipe: the collector retains the lines after their producer has gone" {
+@test "log recipe without a pool: the collector retains the lines after their producer has gone" {
+	local variant=$without_pool
 	start '--collect logs'
 	local collector=$pid
 	start --file

@@ -163,6 +163,20 @@ has_all_alone() { # N FILE
 	status_of "$pid"
 	[ "$exit_status" -eq 0 ]
 	printf 'the-end\n%09999d\nwaiting\n' 0 | cmp - <(read_all)
+	run -1 grep 'mosaik stream edit' 1.err # half of this stream is less than the space that it needs
+}
+
+@test "on a full disk, the advice to halve a large stream lets publishers continue" {
+	on_small_disk 1 260m
+	disk=/proc/$pid/root$PWD/d1
+	{ megabytes 80 && echo last; } | publish
+	eventually grep -rq last "$disk"/*/journal
+	run ! dd if=/dev/zero of="$disk/filler" bs=1M
+	printf '%09999d\n' 0 | publish
+	eventually grep -q 'accepts no records' 1.err
+	bash -ec "$(grep -m 1 -o "mosaik stream edit orders --keep [^']*" 1.err)"
+	[ "$(stream info -o keep)" = 38M ]
+	publish -m again
 }
 
 @test "a discarded history keeps its records in an archive" {
@@ -199,7 +213,7 @@ has_all_alone() { # N FILE
 	backup save all.mosaik
 	prints "orders stream 9" mosaik-backup list all.mosaik -o name,kind,entries
 	run -65 backup restore all.mosaik orders
-	[[ $output == *"error[not-empty]"*"--into NAME"*"'mosaik-stream drop' on each host"* ]]
+	[[ $output == *"error[not-empty]"*"--into NAME"*"'mosaik stream destroy orders --force'"*'Delete a store'* ]]
 	end TERM 1
 	replica 2
 	run -74 env TMPDIR=absent mosaik-backup list - < <(cat all.mosaik)

@@ -108,6 +108,8 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	kill "$pid"
 	status_of "$pid"
 	ready mosaik-consume -q logs
+	eventually reports 69 '[.problems[].problem] == ["no-server"]'
+	ready mosaik-produce -q --data spool --follow logs </dev/null
 	eventually reports 0 '[.notes[].note] == ["no-lock-server"]'
 }
 

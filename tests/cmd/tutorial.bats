@@ -12,17 +12,24 @@ readme=$BATS_TEST_DIRNAME/../../README.md
 # Removes prompts and empty lines, and reduces white space to single blanks.
 squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 
-@test "README.md" {
-	mkdir -p here a b/photos c
-	seq 100000 >b/photos/cat.jpg
-	for host in a b c; do ln -s ../here/net "$host"; done
-	try "$readme" "Create a network"
-	eventually is_ready '$'
-	try "$readme" "Run a bootstrap node"
-	try "$readme" "Pipe data"
-	eventually cmp b/photos/cat.jpg c/photos/cat.jpg
-	try "$readme" "Find nodes"
-	try "$readme" "Keep streams"
+@test "README.md: every command succeeds in one shell, and the data survives a restart" {
+	# shellcheck disable=SC2034  # used by typist.bash
+	declare -gA keys shell screen entered since last
+	# The daemon has its default port, on an address of this test.
+	MOSAIK_BOOTSTRAP_BIND=$host_a:6677 type_line '$' "set -o pipefail; trap 'echo error[status]' ERR"
+	try "$readme"
+	[ "${!shell[*]}" = '$' ]
+	cmp here/photos/cat.jpg here/copy/photos/cat.jpg
+	cat >restart.md <<-'END'
+		# Restart
+		```console
+		$ kill %?bootstrap && wait %?bootstrap
+		$ mosaik bootstrap --pool >/dev/null &
+		$ mosaik map get conf motd -w 1m
+		hello
+		```
+	END
+	try restart.md
 }
 
 @test "mosaik-pool(7)" {

@@ -5,7 +5,9 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/wire/fields.h"
 #include "mesh/discovery/pool_note.h"
+#include "mesh/discovery/pool_remark.h"
 #include "stores/pool/pool_files.h"
 #include "stores/pool/pool_request.h"
 
@@ -36,7 +38,11 @@ static void check_files(struct bytes input)
 	buffer_append(&file, bytes_of(hash.byte, ID_SIZE));
 	ASSERT(pool_placement_decode(buffer_bytes(&file), &placement) != OK || pool_spec_is_valid(&placement.record.spec));
 	if (pool_memory_decode(buffer_bytes(&file), &memory) == OK)
-		tombstones_fini(&memory.tombstones);
+		pool_memory_fini(&memory);
+	struct tombstones set = {0};
+
+	ASSERT(tombstones_decode(input, &set) != OK || (tombstones_digest(&set) == 0) == (input.size == 0));
+	tombstones_fini(&set);
 	buffer_fini(&file);
 }
 
@@ -80,19 +86,39 @@ static void check_note(struct bytes input)
 	char text[POOL_NOTE_SIZE] = "";
 	struct card_name name = {.text = text};
 	struct card card = {.name = &name, .name_count = 1};
-	struct pool_note note;
+	const struct field_row fields[] = {FIELD_NUMBER(1, struct pool_note, standing, STANDING_TIGHT), FIELDS_END};
+	struct pool_remark_note remark;
+	struct pool_note note = {0};
 
 	if (input.size == 0 || input.size >= sizeof text)
 		return;
 	memcpy(text, input.data, input.size);
 	name.id = pool_note_id(&card.peer, POOL_NOTE_SUBJECT);
 	ASSERT(!pool_note_read(&card, &note) || strlen(note.zone) < sizeof note.zone);
+	fields_parse(input, fields, &note);
+	ASSERT(note.standing <= STANDING_TIGHT);
+	name.id = pool_remark_id(&card.peer, REMARK_LACKS_TAG);
+	ASSERT(!pool_remark_read(&card, REMARK_LACKS_TAG, &remark) || strlen(remark.kind) < sizeof remark.kind);
 	pool_note_add_destroyed(text, &name.id);
 	ASSERT(pool_note_names_destroyed(text, &name.id));
 }
 
+static void check_reports(struct bytes input)
+{
+	struct pool_reports reports = {0}, again = {0};
+	char text[POOL_NOTE_SIZE];
+
+	pool_reports_parse(input, &reports);
+	for (size_t at = 0; pool_reports_format(&reports, &at, text);)
+		pool_reports_parse(bytes_of_text(text), &again);
+	ASSERT(again.stores.count == reports.stores.count && again.room.disk == reports.room.disk);
+	pool_reports_fini(&reports);
+	pool_reports_fini(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	check_reports(bytes_of(data, size));
 	check_record(bytes_of(data, size));
 	check_files(bytes_of(data, size));
 	check_registry(bytes_of(data, size));

@@ -1,5 +1,5 @@
 /*
- * pool_test.c - clients create, fill, scale and destroy stores of a few names, while hosts and the registry fail.
+ * pool_test.c - clients create, adopt, fill, edit and destroy stores of a few names, while hosts and the registry fail.
  */
 #include <inttypes.h>
 #include <setjmp.h>
@@ -15,9 +15,21 @@
 
 #define STEP 50 /* msec */
 #define FAULT_STEPS 1000
-#define CALM_STEPS 400
+#define CALM_FOR 20000 /* msec */
 #define CLIENTS 3
-#define NAMES 4
+#define CREATED_NAMES 4
+#define SERVED_NAMES 2
+
+/* Each seed has a random subset of these. */
+enum {
+	WITH_WIPES = 1,
+	WITH_OLD_REGISTRIES = 2,
+	WITH_OLD_DISKS = 4,
+	WITH_REMOVALS = 8,
+	WITH_SERVE_LINES = 16,
+	WITH_SMALL_HOSTS = 32,
+	WITH_ALL = 63
+};
 
 enum {
 	CREATED,
@@ -25,7 +37,6 @@ enum {
 	NOT_EMPTY,
 	WIPED,
 	WIPED_FOUNDERS,
-	RESTORED,
 	LOST,
 	ROLLED_BACK,
 	SPLIT,
@@ -33,20 +44,64 @@ enum {
 	DUPLICATES,
 	HANDOVERS,
 	REPAIRS,
+	RECOVERIES,
+	KEPT_WRITES,
+	ROLLED_BACK_WRITES,
+	RESTORED,
+	REMOVED,
+	ADOPTED,
+	GIVEN_UP,
+	OVERSIZED,
+	SET_ASIDE,
+	LEFTOVERS,
+	EDITS,
+	EDITS_IN_MOVES,
+	FORKS,
+	ISOLATED_WRITES,
+	UNRECORDED_WRITES,
+	LATE_WRITES,
 	COUNTERS
 };
 
-static const char *const counter_name[COUNTERS] = {"creations", "destructions", "refused destructions", "wiped hosts",
-	"wiped founders", "rolled-back hosts", "lost registries", "rolled-back registries", "split registries",
-	"copies that missed a destroy and a re-creation", "names with two generations", "handovers", "timed repairs"};
+static const char *const counter_name[COUNTERS] = {[CREATED] = "creations",
+	[DESTROYED] = "destructions",
+	[NOT_EMPTY] = "refused destructions",
+	[WIPED] = "wiped hosts",
+	[WIPED_FOUNDERS] = "wiped founders",
+	[LOST] = "lost registries",
+	[ROLLED_BACK] = "rolled-back registries",
+	[SPLIT] = "split registries",
+	[MISSED_DESTROYS] = "copies that missed a destroy and a re-creation",
+	[DUPLICATES] = "names with two generations",
+	[HANDOVERS] = "handovers",
+	[REPAIRS] = "timed repairs",
+	[RECOVERIES] = "recovered stores",
+	[KEPT_WRITES] = "writes that were kept",
+	[ROLLED_BACK_WRITES] = "writes lost with a rolled-back majority",
+	[RESTORED] = "rolled-back hosts",
+	[REMOVED] = "hosts that were removed with their copies",
+	[ADOPTED] = "adoptions",
+	[GIVEN_UP] = "copies that a target gave up",
+	[OVERSIZED] = "deleted copies that were too large to open",
+	[SET_ASIDE] = "copies with data that a destroy set aside",
+	[LEFTOVERS] = "leftover directories that a target set aside",
+	[EDITS] = "edits",
+	[EDITS_IN_MOVES] = "edits during a move",
+	[FORKS] = "forked logs",
+	[ISOLATED_WRITES] = "writes of outdated sole voters without a registry",
+	[UNRECORDED_WRITES] = "writes of outdated sole voters with an outdated registry",
+	[LATE_WRITES] = "writes of destroyed stores that had no tombstone yet"};
 
 struct pool_run {
 	struct pool_sim *sim;
+	unsigned faults; /* WITH_ bits */
 	struct pool_progress client[CLIENTS]; /* verb 0: idle */
-	struct sim_pool_disk backup; /* of the first host */
-	struct id wiped; /* the last key that has ended */
+	struct sim_pool_disk snapshot[POOL_SIM_HOSTS];
+	msec down_until[POOL_SIM_HOSTS]; /* 0: it may start at any time */
+	msec restore_at[POOL_SIM_HOSTS]; /* 0: at no particular time */
+	size_t entries[POOL_SIM_HOSTS]; /* of the registry, when such a snapshot was taken */
+	struct id ended; /* the last key that was wiped, or whose host seemed dead */
 	uint64_t *count;
-	bool is_verbose;
 };
 
 static size_t draw(const struct pool_run *run, size_t bound)
@@ -54,114 +109,244 @@ static size_t draw(const struct pool_run *run, size_t bound)
 	return rng_below(&run->sim->rng, bound);
 }
 
-static void trace(const struct pool_run *run, const char *event, size_t number)
+static struct sim_pool_host *draw_host(const struct pool_run *run)
 {
-	if (run->is_verbose)
-		printf("%" PRId64 " %s %zu\n", run->sim->now, event, number);
+	return &run->sim->host[draw(run, POOL_SIM_HOSTS)];
 }
 
 /* ---- clients ---- */
+
+static struct pool_spec spec_of(size_t name, uint8_t replicas)
+{
+	struct pool_spec spec = {.kind = "set", .types = "str", .replicas = replicas};
+
+	snprintf(spec.name, sizeof spec.name, "s%zu", name);
+	return spec;
+}
 
 static void begin_request(const struct pool_run *run, struct pool_progress *client)
 {
 	static const enum pool_verb verbs[] = {POOL_CREATE, POOL_CREATE, POOL_CREATE, POOL_DESTROY, POOL_DESTROY_FORCED,
 		POOL_SCALE, POOL_REBALANCE, POOL_REMOVE_HOST};
-	size_t name = draw(run, NAMES);
+	static const uint8_t replicas[CREATED_NAMES + SERVED_NAMES] = {1, 5, 3, 1, 1, 3};
+	size_t name = draw(run, CREATED_NAMES + (run->faults & WITH_SERVE_LINES ? SERVED_NAMES : 0));
+	struct pool_request *request = &client->request;
 
-	*client = (struct pool_progress){.request = {verbs[draw(run, 8)], {"set", .types = "str"}, .peer = run->wiped}};
-	client->request.spec.replicas = name == 0 ? 1 : name == 1 ? 5 : 3;
-	if (client->request.verb == POOL_SCALE)
-		client->request.spec.replicas = (uint8_t)(1 + 2 * draw(run, 3));
-	snprintf(client->request.spec.name, sizeof client->request.spec.name, "s%zu", name);
+	*client = (struct pool_progress){
+		.request = {.verb = verbs[draw(run, 8)], .spec = spec_of(name, replicas[name]), .peer = run->ended}};
+	if (request->verb == POOL_SCALE)
+		request->spec.replicas = (uint8_t)(1 + 2 * draw(run, 3));
+	if (request->verb == POOL_CREATE && name >= CREATED_NAMES) {
+		request->verb = POOL_ADOPT;
+		if (pool_served_start(run->sim, &request->spec) && draw(run, 3) == 0)
+			pool_served_retire(run->sim, run->sim->stores - 1);
+	}
 }
 
-static void count_missed(const struct pool_run *run, const struct pool_spec *spec)
+static void count_missed(struct pool_run *run, const struct pool_spec *spec)
 {
 	for (size_t n = 0; n < run->sim->stores; n++)
-		for (size_t i = 0; i < POOL_SIM_HOSTS; i++)
+		POOL_SIM_EACH_HOST (host, run->sim)
 			run->count[MISSED_DESTROYS] += run->sim->store[n].is_destroyed &&
-				pool_spec_same_name(spec, &run->sim->store[n].spec) &&
-				run->sim->host[i].disk.directory[n].incarnation != 0;
+				pool_spec_same_name(spec, &run->sim->store[n].spec) && host->disk.directory[n].incarnation != 0;
+}
+
+static void count_edit(struct pool_run *run, size_t n)
+{
+	struct pool_record record;
+
+	run->count[EDITS]++;
+	run->count[EDITS_IN_MOVES] += registry_get(registry_of(&run->sim->host[0].registry), run->sim->store[n].generation,
+					      &record) &&
+		pool_record_is_moving(&record);
+}
+
+static void edit_quota(struct pool_run *run, struct sim_pool_host *host, size_t n)
+{
+	const struct store_settings edit = {.named = SETTING_BIT(SETTING_QUOTA),
+		.quota = SETTING_QUOTA_MIN + ++run->sim->serial};
+
+	if (run->sim->capabilities != 0 && pool_group_edit(host, n, &edit) != 0)
+		count_edit(run, n);
+}
+
+/* Returns the verdict with which the client continues. */
+static enum pool_verdict edit_replicas(struct pool_run *run, struct pool_request *request)
+{
+	const struct store_settings edit = {.named = SETTING_BIT(SETTING_REPLICAS), .replicas = request->spec.replicas};
+	size_t n = pool_sim_find(run->sim, request->generation);
+
+	request->edit_index = pool_group_edit(draw_host(run), n, &edit);
+	if (request->edit_index != 0)
+		count_edit(run, n);
+	return POOL_AWAITS_MOVES;
 }
 
 static void run_client(struct pool_run *run, struct pool_progress *client)
 {
 	const struct pool_request *request = &client->request;
+	struct sim_pool_host *host = draw_host(run);
 
 	if (request->verb == 0 || draw(run, 60) == 0)
 		begin_request(run, client);
-	enum pool_verdict verdict = pool_sim_request(&run->sim->host[draw(run, POOL_SIM_HOSTS)], client);
+	enum pool_verdict verdict = pool_sim_request(host, client);
 
+	if (verdict == POOL_NEEDS_EDIT)
+		verdict = edit_replicas(run, &client->request);
 	if (verdict == POOL_DONE && (request->verb == POOL_DESTROY || request->verb == POOL_DESTROY_FORCED)) {
-		trace(run, "destroyed generation", request->generation);
-		run->sim->store[request->generation - 1].is_destroyed = true;
+		size_t n = pool_sim_find(run->sim, request->generation);
+
+		pool_sim_trace(host, "has destroyed", n);
+		run->sim->store[n].is_destroyed = true;
 		run->count[DESTROYED]++;
 	} else if (verdict == POOL_DONE && request->verb == POOL_CREATE && client->change != PROGRESS_UNSENT) {
-		trace(run, "created up to generation", run->sim->stores);
 		count_missed(run, &request->spec);
 		run->count[CREATED]++;
 	}
+	run->count[ADOPTED] += verdict == POOL_DONE && request->verb == POOL_ADOPT && client->change != PROGRESS_UNSENT;
 	run->count[NOT_EMPTY] += verdict == POOL_NOT_EMPTY;
 	run->count[DUPLICATES] += verdict == POOL_IS_AMBIGUOUS;
 	if (pool_verdict_is_final(verdict))
 		client->request.verb = 0;
 }
 
+/* Every third store stays empty until its voters have changed. */
+static void use_stores(struct pool_run *run)
+{
+	struct sim_pool_host *host = draw_host(run);
+
+	for (size_t n = 0; n < run->sim->stores; n++) {
+		const struct sim_entry *last = host->disk.directory[n].last;
+
+		if (host->replica[n].is_open && last && (n % 3 != 0 || last->configuration > 1) && draw(run, 10) == 0)
+			pool_group_write(host, n,
+				run->faults & WITH_SMALL_HOSTS && draw(run, 2) == 0 ? WRITE_LARGE : WRITE_SMALL);
+		if (host->replica[n].is_open && draw(run, 30) == 0)
+			edit_quota(run, host, n);
+		if (pool_served_may_remove_line(host, n) && draw(run, 4) == 0)
+			pool_served_remove_line(host, n);
+	}
+}
+
 /* ---- faults ---- */
+
+static void draw_size(const struct pool_run *run, struct sim_pool_host *host)
+{
+	pool_sim_set_small(host, run->faults & WITH_SMALL_HOSTS && draw(run, 5) < 2);
+	pool_sim_trace(host, pool_sim_is_small(host) ? "is small" : "is large", POOL_SIM_STORES);
+}
 
 static void wipe_host(struct pool_run *run, struct sim_pool_host *host)
 {
 	for (size_t n = 0; n < run->sim->stores; n++)
 		run->count[WIPED_FOUNDERS] += host->disk.directory[n].placement.is_founder;
 	run->count[WIPED]++;
-	run->wiped = host->disk.key;
+	run->ended = host->disk.key;
 	pool_sim_crash(host);
 	pool_sim_wipe(host);
+	draw_size(run, host);
 }
 
-static void copy_disk(struct sim_pool_disk *to, const struct sim_pool_disk *from)
+static void restore_host(struct pool_run *run, struct sim_pool_host *host)
 {
-	struct buffer memory = to->memory;
+	const struct sim_pool_disk *snapshot = &run->snapshot[host - run->sim->host];
 
-	*to = *from;
-	buffer_assign(&memory, buffer_bytes(&from->memory));
-	to->memory = memory;
-}
-
-/* Nothing can tell a backup of a sole founder from its first directory, so that one is left out. */
-static void back_up_host(struct pool_run *run)
-{
-	copy_disk(&run->backup, &run->sim->host[0].disk);
-	for (struct sim_directory *directory = run->backup.directory; directory < run->backup.directory + POOL_SIM_STORES;
-		directory++)
-		if (directory->placement.is_founder && directory->placement.record.spec.replicas == 1)
-			*directory = (struct sim_directory){0};
-}
-
-static void restore_host(struct pool_run *run)
-{
-	struct sim_pool_host *host = &run->sim->host[0];
-
-	if (!id_equal(&run->backup.key, &host->disk.key))
+	if (!id_equal(&snapshot->key, &host->disk.key))
 		return;
 	pool_sim_crash(host);
-	copy_disk(&host->disk, &run->backup);
-	for (size_t n = 0; n < run->sim->stores; n++)
-		run->sim->store[n].was_restored |= host->disk.directory[n].incarnation != 0;
+	pool_sim_restore(host, snapshot);
 	run->count[RESTORED]++;
 }
 
-static void partition(struct pool_run *run)
+/* A host with old copies often returns without the registry, alone or with one other daemon. */
+static void bring_back(struct pool_run *run, struct sim_pool_host *host)
+{
+	struct sim_pool_host *const cut[] = {host, draw_host(run)};
+	size_t count = run->sim->registry[1].history == 0 && draw(run, 2) == 0 ? 1 + draw(run, 2) : 0;
+
+	for (size_t i = 0; i < count && i < sizeof cut / sizeof cut[0]; i++) {
+		cut[i]->side = 1;
+		pool_sim_trace(cut[i], "is cut off", POOL_SIM_STORES);
+	}
+	run->down_until[host - run->sim->host] = 0;
+	pool_sim_start(host);
+}
+
+/* Random faults rarely restore a snapshot from just before a move, so this drains the host in between. */
+static void begin_outdating(struct pool_run *run, struct sim_pool_host *host)
+{
+	size_t at = (size_t)(host - run->sim->host);
+
+	pool_sim_copy_disk(&run->snapshot[at], &host->disk);
+	pool_sim_trace(host, "is copied and drained", POOL_SIM_STORES);
+	host->is_drained = true;
+	run->entries[at] = run->sim->registry[0].count;
+	run->restore_at[at] = run->sim->now + 2000 + (msec)draw(run, 8000);
+}
+
+/* A client tries to destroy a store that seems to be empty on this host, while its real leader is down. */
+static void destroy_if_empty(struct pool_run *run, const struct sim_pool_host *host)
+{
+	for (size_t n = 0; n < run->sim->stores; n++) {
+		const struct sim_entry *last = host->disk.directory[n].last;
+		struct sim_pool_host *leader = pool_group_trunk_leader(run->sim, n);
+
+		if (!last || last->voters != 1 || last->writes != 0 || !leader)
+			continue;
+		run->client[0] = (struct pool_progress){.request = {.verb = POOL_DESTROY, .spec = run->sim->store[n].spec}};
+		pool_sim_crash(leader);
+	}
+}
+
+/* Sometimes the registry is recovered from the same snapshot. */
+static void end_outdating(struct pool_run *run, struct sim_pool_host *host)
+{
+	size_t at = (size_t)(host - run->sim->host);
+
+	run->restore_at[at] = 0;
+	host->is_drained = false;
+	restore_host(run, host);
+	destroy_if_empty(run, host);
+	if (run->faults & WITH_OLD_REGISTRIES && draw(run, 2) == 0) {
+		pool_sim_trace(host, "rolls back the registry", POOL_SIM_STORES);
+		pool_sim_rewind_registry(run->sim, 0, run->entries[at]);
+		run->count[ROLLED_BACK]++;
+	}
+	bring_back(run, host);
+}
+
+/* The operator takes the host for dead, but it returns with its disk. */
+static void remove_host(struct pool_run *run, struct sim_pool_host *host)
+{
+	struct pool_progress client = {.request = {.verb = POOL_REMOVE_HOST, .peer = host->disk.key}};
+
+	pool_sim_crash(host);
+	run->ended = host->disk.key;
+	run->down_until[host - run->sim->host] = run->sim->now + (msec)draw(run, 15000);
+	run->count[REMOVED] += pool_sim_request(draw_host(run), &client) == POOL_NEEDS_CHANGE;
+}
+
+static void partition(struct pool_run *run, struct sim_pool_host *host)
 {
 	struct pool_sim *sim = run->sim;
 
 	if (sim->registry[1].history != 0)
 		return;
-	sim->host[draw(run, POOL_SIM_HOSTS)].side = 1;
-	if (draw(run, 4) != 0)
+	host->side = 1;
+	pool_sim_trace(host, "is cut off", POOL_SIM_STORES);
+	if (!(run->faults & WITH_OLD_REGISTRIES) || draw(run, 4) != 0)
 		return;
 	pool_sim_rewind_registry(sim, 1, 0);
+	pool_sim_trace(host, "splits the registry", POOL_SIM_STORES);
 	run->count[SPLIT]++;
+}
+
+static void heal(const struct pool_run *run)
+{
+	size_t kept = run->sim->registry[1].history != 0 ? draw(run, 2) : 0;
+
+	pool_sim_trace(run->sim->host, kept == 0 ? "heals" : "heals with the other registry", POOL_SIM_STORES);
+	pool_sim_heal(run->sim, kept);
 }
 
 static void disturb_registry(struct pool_run *run)
@@ -169,103 +354,216 @@ static void disturb_registry(struct pool_run *run)
 	size_t count = run->sim->registry[0].count;
 	bool is_lost = count == 0 || draw(run, 2) == 0;
 
+	pool_sim_trace(run->sim->host, is_lost ? "loses the registry" : "rolls back the registry", POOL_SIM_STORES);
 	pool_sim_rewind_registry(run->sim, 0, is_lost ? 0 : draw(run, count));
 	run->count[is_lost ? LOST : ROLLED_BACK]++;
 }
 
+/* Returns true in so many of 600 steps, if the seed has these faults. */
+static bool strikes(const struct pool_run *run, unsigned faults, size_t steps)
+{
+	if (faults == WITH_OLD_DISKS && run->sim->capabilities == 0) /* a record of 0.7 cannot expose an outdated copy */
+		return false;
+	return (run->faults & faults) == faults && draw(run, 600) < steps;
+}
+
 static void inject_fault(struct pool_run *run)
 {
-	size_t number = draw(run, 600), at = draw(run, POOL_SIM_HOSTS);
-	struct sim_pool_host *host = &run->sim->host[at];
+	struct sim_pool_host *host = draw_host(run);
+	size_t at = (size_t)(host - run->sim->host);
 
-	if (number < 28)
-		trace(run, "fault * 10 + host:", number * 10 + at);
-	if (number < 6)
+	if (run->restore_at[at] != 0 && run->sim->now >= run->restore_at[at])
+		end_outdating(run, host);
+	else if (run->down_until[at] != 0 && run->sim->now >= run->down_until[at])
+		bring_back(run, host);
+	else if (strikes(run, WITH_OLD_DISKS, 4) && run->restore_at[at] == 0)
+		begin_outdating(run, host);
+	else if (strikes(run, 0, 6))
 		pool_sim_crash(host);
-	else if (number < 8)
+	else if (strikes(run, WITH_WIPES, 2))
 		wipe_host(run, host);
-	else if (number < 12)
-		partition(run);
-	else if (number < 18)
-		pool_sim_heal(run->sim, run->sim->registry[1].history != 0 ? draw(run, 2) : 0);
-	else if (number < 20)
+	else if (strikes(run, 0, 4))
+		partition(run, host);
+	else if (strikes(run, 0, 4))
+		heal(run);
+	else if (strikes(run, WITH_OLD_REGISTRIES, 2))
 		disturb_registry(run);
-	else if (number < 22)
-		back_up_host(run);
-	else if (number < 23)
-		restore_host(run);
-	else if (number < 28)
-		host->is_disk_full = number == 23;
-	else if (number < 40)
-		host->is_drained = number < 31;
-	else if (number < 90)
+	else if (strikes(run, WITH_OLD_DISKS, 4) && run->restore_at[at] == 0)
+		pool_sim_copy_disk(&run->snapshot[at], &host->disk);
+	else if (strikes(run, WITH_OLD_DISKS, 2))
+		restore_host(run, host);
+	else if (strikes(run, WITH_REMOVALS, 2))
+		remove_host(run, host);
+	else if (strikes(run, 0, 5))
+		host->is_disk_full = draw(run, 5) == 0;
+	else if (strikes(run, 0, 14))
+		host->is_drained = draw(run, 4) == 0;
+	else if (strikes(run, 0, 60) && run->sim->now >= run->down_until[at])
 		pool_sim_start(host);
 }
 
 /* ---- the end ---- */
 
-static void stay_calm(struct pool_sim *sim)
+static bool is_busy(struct pool_sim *sim)
 {
-	for (size_t step = 0; step < CALM_STEPS; step++)
-		pool_sim_advance(sim, STEP);
+	POOL_SIM_EACH_HOST (host, sim)
+		if (host->is_up &&
+			(host->tasks > 0 || host->applied < sim->registry[0].count ||
+				pool_agent_deadline(&host->agent) < sim->now + 1000))
+			return true;
+	return sim->now < sim->changed_at + 1000;
 }
 
-/* Those that lack a leader are stuck creations, or have lost their quorum. */
-static void destroy_leaderless(struct pool_sim *sim)
+/* Time passes in longer steps while nothing happens. */
+static void stay_calm(struct pool_sim *sim)
+{
+	for (msec until = sim->now + CALM_FOR; sim->now < until;)
+		pool_sim_advance(sim, is_busy(sim) || sim->now % 1000 != 0 ? STEP : 1000);
+}
+
+/* The operator completes the adoptions that have begun, and removes the lines that their records do not need. */
+static void finish_adoptions(struct pool_sim *sim)
 {
 	for (size_t n = 0; n < sim->stores; n++) {
-		struct pool_progress client = {.request = {POOL_DESTROY_FORCED, sim->store[n].spec, n + 1}};
-		bool is_led = false;
+		pool_served_retire(sim, n);
+		POOL_SIM_EACH_HOST (host, sim) {
+			struct pool_progress client = {.request = {.verb = POOL_ADOPT, .spec = sim->store[n].spec}};
 
-		for (size_t i = 0; i < POOL_SIM_HOSTS; i++)
-			is_led |= sim->host[i].replica[n].leads;
-		if (!is_led)
-			(void)pool_sim_request(sim->host, &client);
+			if (!host->has_line[n])
+				continue;
+			enum pool_verdict verdict = pool_sim_request(host, &client);
+
+			if (verdict == POOL_DONE || pool_served_may_remove_line(host, n))
+				pool_served_remove_line(host, n);
+		}
 	}
+}
+
+/* A store without a leader is recovered from its best copy. If it has none, or is a stuck creation, it is destroyed. */
+static void rescue_store(struct pool_sim *sim, size_t n)
+{
+	const struct sim_store *store = &sim->store[n];
+	struct pool_progress client = {
+		.request = {.verb = POOL_DESTROY_FORCED, .spec = store->spec, .generation = store->generation}};
+
+	if (store->origin == ORIGIN_RETIRED || pool_group_trunk_leader(sim, n))
+		return;
+	POOL_SIM_EACH_HOST (host, sim)
+		if (store->head && pool_group_is_member(host, n) && host->disk.directory[n].last == store->head) {
+			pool_group_recover(host, n);
+			return;
+		}
+	pool_oracle_check_writes(sim, n);
+	(void)pool_sim_request(sim->host, &client);
+}
+
+/* A path that was discarded may have left a higher index in the record, which wins until the log has passed it. */
+static void overtake_record(struct pool_sim *sim, size_t n)
+{
+	const struct store_settings edit = {0};
+	struct sim_pool_host *leader = pool_group_trunk_leader(sim, n);
+	struct pool_record record;
+
+	if (!leader || !sim->store[n].has_forked ||
+		!registry_get(registry_of(&leader->registry), sim->store[n].generation, &record))
+		return;
+	for (uint64_t index = sim->store[n].head->index; index <= record.index; index++)
+		(void)pool_group_edit(leader, n, &edit);
 }
 
 static void check_store(struct pool_sim *sim, size_t n)
 {
 	const struct registry *registry = registry_of(&sim->host[0].registry);
-	bool has_tombstone = false, is_led = false;
+	const struct sim_store *store = &sim->store[n];
+	bool has_tombstone = false, is_led = pool_group_trunk_leader(sim, n) != NULL, is_sound = true;
 	size_t copies = 0, complete = 0;
 	struct pool_record record;
 
-	for (const struct sim_pool_host *host = sim->host; host < sim->host + POOL_SIM_HOSTS; host++) {
+	POOL_SIM_EACH_HOST (host, sim) {
 		const struct sim_directory *directory = &host->disk.directory[n];
+		const struct pool_copy *copy = number_table_get(&host->agent.copies, store->generation);
 
-		has_tombstone |= tombstones_have(&host->agent.memory.tombstones, n + 1);
-		is_led |= host->replica[n].leads;
-		copies += directory->incarnation != 0;
-		complete += directory->voters > 0 && directory->writes == sim->store[n].writes;
+		is_sound &= !copy || copy->phase == COPY_OPEN;
+		has_tombstone |= tombstones_have(&host->agent.memory.tombstones, store->generation);
+		copies += directory->placement.record.generation != 0;
+		complete += directory->last == store->head && pool_log_has_voter(store->head, directory->incarnation);
 	}
-	bool has_record = registry_get(registry, n + 1, &record);
+	bool has_record = registry_get(registry, store->generation, &record);
 
 	if (has_tombstone)
-		pool_sim_require(sim, copies == 0 && !has_record && tombstones_have(&registry->tombstones, n + 1),
-			"a store with a tombstone has a copy or a record");
+		is_sound = copies == 0 && !has_record && tombstones_have(&registry->tombstones, store->generation);
 	else if (is_led || has_record)
-		pool_sim_require(sim,
-			is_led && has_record && record.phase == POOL_LIVE && complete == record.spec.replicas &&
-				copies == complete && !pool_record_is_moving(&record),
-			"a live store lacks its record or a replica, or is still moving");
+		is_sound &= is_led && has_record && record.phase == POOL_LIVE && complete == record.spec.replicas &&
+			copies == complete && !pool_record_is_moving(&record) &&
+			record.spec.replicas == store->head->settings.replicas &&
+			record.spec.quota == store->head->settings.quota;
+	POOL_SIM_EACH_HOST (host, sim)
+		if (!is_sound && host->disk.directory[n].incarnation != 0)
+			pool_sim_trace(host, "has an unfinished copy", n);
+	pool_sim_require(sim, is_sound,
+		has_tombstone ? "a store with a tombstone has a copy or a record"
+			      : "a live store lacks its record, its settings or a replica, or is still moving");
+	pool_oracle_check_writes(sim, n);
+}
+
+/* A store may lack a replica for want of room, but no copy may still be on its way. */
+static void enlarge_hosts(struct pool_sim *sim)
+{
+	const struct registry *registry = registry_of(&sim->host[0].registry);
+	struct pool_record record;
+	size_t small = 0;
+
+	POOL_SIM_EACH_HOST (host, sim)
+		small += pool_sim_is_small(host);
+	if (small == 0)
+		return;
+	stay_calm(sim);
+	for (size_t at = 0; at < registry_count(registry) && registry_at(registry, at, &record); at++) {
+		size_t n = pool_sim_find(sim, record.generation);
+		bool is_stuck = pool_group_trunk_leader(sim, n) && pool_record_count(&record, POOL_HOST_JOINING) > 0;
+
+		if (is_stuck)
+			pool_sim_trace(sim->host, "finds a stuck move", n);
+		pool_sim_require(sim, !is_stuck, "a move has neither ended nor been cancelled");
+	}
+	POOL_SIM_EACH_HOST (host, sim) {
+		if (!pool_sim_is_small(host))
+			continue;
+		pool_sim_crash(host);
+		pool_sim_set_small(host, false);
+		pool_sim_start(host);
+	}
 }
 
 static void end_faults(struct pool_sim *sim)
 {
+	pool_sim_trace(sim->host, "ends the faults", POOL_SIM_STORES);
 	pool_sim_heal(sim, 0);
-	for (size_t i = 0; i < POOL_SIM_HOSTS; i++) {
-		sim->host[i].is_disk_full = sim->host[i].is_drained = false;
-		pool_sim_start(&sim->host[i]);
+	POOL_SIM_EACH_HOST (host, sim) {
+		host->is_disk_full = host->is_drained = false;
+		pool_sim_start(host);
 	}
+	finish_adoptions(sim);
 	stay_calm(sim);
-	destroy_leaderless(sim);
+	enlarge_hosts(sim);
 	stay_calm(sim);
+	pool_sim_advance(sim, POOL_REFUSED_FOR);
+	stay_calm(sim);
+	finish_adoptions(sim);
+	for (size_t n = 0; n < sim->stores; n++) {
+		pool_oracle_check_quorum(sim, n);
+		rescue_store(sim, n);
+	}
+	for (size_t round = 0; round < 3; round++) {
+		finish_adoptions(sim);
+		for (size_t n = 0; n < sim->stores; n++)
+			overtake_record(sim, n);
+		stay_calm(sim);
+	}
 	for (size_t n = 0; n < sim->stores; n++)
 		check_store(sim, n);
-	for (size_t i = 0; i < POOL_SIM_HOSTS; i++)
-		pool_sim_require(sim, pool_agent_is_settled(&sim->host[i].agent) && sim->host[i].tasks == 0,
-			"a daemon has not come to rest");
+	POOL_SIM_EACH_HOST (host, sim)
+		pool_sim_require(sim, pool_agent_is_settled(&host->agent) && host->tasks == 0, "a daemon has not come to rest");
 }
 
 /* A third of the pool fails, and one of those hosts returns. */
@@ -293,40 +591,67 @@ static void lose_hosts(struct pool_run *run)
 			"a dead host was not replaced");
 }
 
+static void count_tally(uint64_t *count, const struct sim_pool_tally *tally)
+{
+	count[HANDOVERS] += tally->handovers;
+	count[RECOVERIES] += tally->recoveries;
+	count[GIVEN_UP] += tally->given_up;
+	count[OVERSIZED] += tally->oversized;
+	count[SET_ASIDE] += tally->set_aside;
+	count[LEFTOVERS] += tally->leftovers;
+	count[FORKS] += tally->forks;
+	count[KEPT_WRITES] += tally->writes[EXCUSE_NONE];
+	count[ROLLED_BACK_WRITES] += tally->writes[EXCUSE_ROLLED_BACK];
+	count[ISOLATED_WRITES] += tally->writes[EXCUSE_ISOLATED];
+	count[UNRECORDED_WRITES] += tally->writes[EXCUSE_UNRECORDED];
+	count[LATE_WRITES] += tally->late_writes;
+}
+
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct pool_run *run = memory_new(sizeof *run);
 	struct pool_sim *sim = run->sim = pool_sim_new(seed);
 
 	run->count = count;
-	run->is_verbose = is_verbose;
+	run->faults = (unsigned)rng_next(&sim->rng) & WITH_ALL;
+	sim->is_verbose = is_verbose;
+	size_t upgraded_at = draw(run, 5) == 0 ? draw(run, FAULT_STEPS) : 0;
+
+	POOL_SIM_EACH_HOST (host, sim)
+		draw_size(run, host);
 	for (size_t step = 0; step < FAULT_STEPS && !sim->failure; step++) {
+		if (step == upgraded_at)
+			pool_sim_end_upgrade(sim);
 		inject_fault(run);
 		if (draw(run, 2) == 0)
 			run_client(run, &run->client[draw(run, CLIENTS)]);
-		if (sim->stores > 0 && draw(run, 4) == 0)
-			(void)pool_sim_write(sim, sim->stores - 1 - draw(run, sim->stores < 8 ? sim->stores : 8));
+		use_stores(run);
 		pool_sim_advance(sim, STEP);
 	}
-	end_faults(sim);
-	lose_hosts(run);
-	count[HANDOVERS] += sim->handovers;
+	if (!sim->failure)
+		end_faults(sim);
+	if (!sim->failure)
+		lose_hosts(run);
+	count_tally(count, &sim->tally);
 	const char *failure = sim->failure;
 
 	pool_sim_free(sim);
-	buffer_fini(&run->backup.memory);
+	for (size_t i = 0; i < POOL_SIM_HOSTS; i++)
+		buffer_fini(&run->snapshot[i].memory);
 	memory_free(run);
 	return failure;
 }
 
-static const struct seed_runner runner = {run_seed, 100, counter_name, COUNTERS};
+static const struct seed_runner runner = {run_seed, 2000, counter_name, COUNTERS};
 
 static void the_default_seeds_pass(void **state)
 {
-	char name[] = "pool_test", *argv[] = {name, NULL};
+	char name[] = "pool_test", option[] = "--seeds", seeds[sizeof "18446744073709551615"];
+	char *argv[] = {name, option, seeds, NULL};
 
 	(void)state;
-	assert_int_equal(seed_runner_main(&runner, 1, argv), 0);
+	snprintf(seeds, sizeof seeds, "%" PRIu64, seed_runner_affordable(400));
+	assert_int_equal(seed_runner_main(&runner, 3, argv), 0);
 }
 
 int main(int argc, char **argv)

@@ -41,8 +41,9 @@ enum counter {
 };
 
 static const char *const counter_name[COUNTERS] = {"ended runs", "stops", "timeouts", "waits without a consumer",
-	"invalid inputs", "I/O errors", "refusals", "crashes", "full disks", "reported losses", "batches left at a close",
-	"dead letters", "redeliveries", "imported records", "complete raw inputs", "retries of kept records"};
+	"invalid inputs", "I/O errors", "destroyed sources", "refusals", "crashes", "full disks", "reported losses",
+	"batches left at a close", "dead letters", "redeliveries", "imported records", "complete raw inputs",
+	"retries of kept records"};
 
 struct fate {
 	bool is_synced;
@@ -607,7 +608,7 @@ static void inject_fault(struct world *world)
 	} else if (draw < 10) {
 		sim_crash(world->sim, READER + below(world, 2), false);
 	} else if (draw == 10) {
-		close_run(world, PUBLISHER_REFUSED);
+		close_run(world, below(world, 2) == 0 ? PUBLISHER_REFUSED : PUBLISHER_NO_INPUT);
 	} else if (draw == 11) {
 		run->is_input_invalid = true;
 	} else if (draw == 12) {

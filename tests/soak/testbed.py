@@ -20,7 +20,7 @@ TIME_FACTOR = int(os.environ.get("TEST_TIME_FACTOR", "1"))
 SANITIZER_OPTIONS = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
 TIMEOUT = 60 * TIME_FACTOR      # seconds for any command or event that has no limit of its own
 POLL_INTERVAL = 0.25            # seconds
-HOST_NAMES = "a b c d e f g h i app1 app2".split()
+HOST_NAMES = "a b c d e f g h i app1 app2 j".split()
 LOCK_GROUP = "locks"
 SKIPPED = 77
 

@@ -5,9 +5,9 @@
  * @typedef {{node: string, host: ?string, role: string[], version: ?string, state: string, address?: ?string,
  *     free_bytes?: ?number}} Peer
  * @typedef {{store: string, kind: ?string, health: string, leader: ?string, voters: ?number, up: ?number,
- *     survives: ?number, lag: ?number, disk_bytes: ?number}} Store
+ *     survives: ?number, lag: ?number, disk_bytes: ?number, hosts: ?string[]}} Store
  * @typedef {{stream: string, group: ?string, members: ?number, lag: ?number, oldest_s: ?number, failed: ?number, lost: ?number,
- *     blocked: ?number, kind: string}} Backlog
+ *     in_flight: ?number, blocked: ?number, kind: string}} Backlog
  * @typedef {{absent: string, kind: string, host: ?string, node: ?string, state: string}} Absent
  * @typedef {{problem?: string, note?: string, severity?: string, text: string, advice: string}} Reason
  * @typedef {{status: string, problems: Reason[], notes: Reason[], nodes: Peer[], stores: Store[],
@@ -29,6 +29,12 @@ const ROWS_UNCOUNTED = 10;
 const TOKEN_KEY = 'mosaik-token';
 const SHORT_ID = 10;
 
+/** The statuses, besides 401, with which the gateway or a proxy refuses a token. */
+const TOKEN_REFUSALS = [400, 403, 431];
+
+/** @type {Record<string, string>} The names of the groups that mosaik runs for itself, by kind. */
+const OWN_GROUPS = {locks: 'lock group', pool: 'pool registry'};
+
 /** @type {Record<string, string>} The CSS class for each word that describes health. */
 const TONES = {healthy: 'good', good: 'good', up: 'good', degraded: 'warn', weak: 'warn', silent: 'warn', stopped: 'note'};
 
@@ -42,10 +48,15 @@ const tables = new Map();
 const series = new Map();
 /** @type {Peer[]} */
 let peers = [];
+/** @type {Set<string>} In lower case. */
+let hostNames = new Set();
 /** @type {Link[] | Error} */
 let links = [];
 /** When the last status arrived, in milliseconds since the epoch; 0 before the first. */
 let updatedAt = 0;
+
+/** An error whose message is meant for the user. */
+class Failure extends Error {}
 
 // ---- elements ----
 
@@ -74,14 +85,67 @@ function svg(tag, attributes, ...children) {
 }
 
 /**
- * Replaces the content of an element only if it differs, which keeps a selection and spares screen readers a repetition.
+ * Nodes with the same key stand for the same thing in two drawings.
+ * @param {Node} node
+ */
+function keyOf(node) {
+	return `${node.nodeName} ${node instanceof Element ? node.getAttribute('data-key') : ''}`;
+}
+
+/**
+ * Puts the nodes into the parent, in this order. A node that moves loses its selection, so the others move around it.
+ * @param {Element} parent @param {ChildNode[]} nodes
+ */
+function arrange(parent, nodes) {
+	const selection = /** @type {Selection} */ (getSelection());
+	const fixed = Math.max(0, nodes.findIndex(node => node.parentNode === parent && selection.containsNode(node, true)));
+
+	if (nodes.length > 0 && nodes[fixed].parentNode !== parent)
+		parent.prepend(nodes[fixed]);
+	for (let i = fixed - 1; i >= 0; i--)
+		if (nodes[i + 1].previousSibling !== nodes[i])
+			nodes[i + 1].before(nodes[i]);
+	for (let i = fixed + 1; i < nodes.length; i++)
+		if (nodes[i - 1].nextSibling !== nodes[i])
+			nodes[i - 1].after(nodes[i]);
+}
+
+/**
+ * Makes a node equal to another with the same key, which it takes apart. Returns the first.
+ * @param {ChildNode} current @param {ChildNode} next
+ */
+function patch(current, next) {
+	if (current.isEqualNode(next))
+		return current;
+	if (!(current instanceof Element && next instanceof Element)) {
+		current.nodeValue = next.nodeValue;
+		return current;
+	}
+	/** @type {Map<string, ChildNode[]>} */
+	const unused = new Map();
+
+	for (const child of current.childNodes)
+		unused.set(keyOf(child), [...unused.get(keyOf(child)) || [], child]);
+	const children = [...next.childNodes].map(child => {
+		const old = (unused.get(keyOf(child)) || []).shift();
+		return old ? patch(old, child) : child;
+	});
+	[...unused.values()].flat().forEach(child => child.remove());
+	arrange(current, children);
+	current.getAttributeNames().filter(name => !next.hasAttribute(name)).forEach(name => current.removeAttribute(name));
+	for (const {name, value} of next.attributes)
+		if (current.getAttribute(name) !== value)
+			current.setAttribute(name, value);
+	return current;
+}
+
+/**
+ * Changes only the parts of an element that differ, which keeps a selection and spares screen readers a repetition.
  * @param {string} id @param {Content[]} children
  */
 function show(id, ...children) {
 	const current = byId(id);
-	const next = fill(/** @type {Element} */ (current.cloneNode()), {}, children);
-	if (!next.isEqualNode(current))
-		current.replaceChildren(...next.childNodes);
+	patch(current, fill(/** @type {Element} */ (current.cloneNode()), {}, children));
 }
 
 /** @param {string} word */
@@ -107,25 +171,37 @@ function nameCell(...parts) {
 	return html('span', {class: 'name'}, ...parts);
 }
 
+/** @param {Content} cell */
+function textOf(cell) {
+	return cell instanceof Element ? String(cell.textContent) : String(cell);
+}
+
 /**
- * Shows the rows that contain every word of the filter.
+ * Whether a row contains a word of the filter. The name of a host must match in full, so that web1 does not find web10.
+ * @param {Content[]} row @param {string} word in lower case
+ */
+function matches(row, word) {
+	const text = row.filter(cell => cell !== null).map(textOf).join(' ').toLowerCase();
+	return hostNames.has(word) ? text.split(/[\s,:]+/).includes(word) : text.includes(word);
+}
+
+/**
+ * Shows the rows that match every word of the filter. The first cell identifies a row between redraws.
  * @param {string} id @param {string[]} headings @param {Content[][]} rows @param {string} ifEmpty
  */
 function showTable(id, headings, rows, ifEmpty) {
 	const words = /** @type {HTMLInputElement} */ (byId('filter')).value.toLowerCase().split(/\s+/);
 	/** @param {Content} cell */
 	const copy = cell => cell instanceof Element ? /** @type {Element} */ (cell.cloneNode(true)) : cell;
-	const matching = rows.filter(row => {
-		const text = row.map(cell => cell instanceof Element ? cell.textContent : cell).join(' ').toLowerCase();
-		return words.every(word => text.includes(word));
-	});
+	const matching = rows.filter(row => words.every(word => matches(row, word)));
 	const total = (matching.length < rows.length ? `${matching.length} of ` : '') + count(rows.length, 'row');
 
 	tables.set(id, () => showTable(id, headings, rows, ifEmpty));
 	show(id, rows.length === 0 ? muted(ifEmpty) : html('table', {},
 		matching.length < rows.length || rows.length > ROWS_UNCOUNTED ? html('caption', {}, total) : '',
 		html('thead', {}, html('tr', {}, ...headings.map(heading => html('th', {scope: 'col'}, heading)))),
-		html('tbody', {}, ...matching.map(row => html('tr', {}, ...row.map(cell => html('td', {}, copy(cell))))))));
+		html('tbody', {}, ...matching.map(row => html('tr', {'data-key': textOf(row[0])},
+			...row.map(cell => html('td', {}, copy(cell))))))));
 }
 
 // ---- text ----
@@ -189,7 +265,7 @@ function drawReasons([key, reasons]) {
 	const advice = reasons[0].advice;
 	const parts = (advice[0].toUpperCase() + advice.slice(1)).split(/'(mosaik [^']*)'/);
 
-	return html('li', {}, ...lines,
+	return html('li', {'data-key': key}, ...lines,
 		rest.length === 0 ? '' : html('details', {'data-key': key, ...(isOpen && {open: ''})},
 			html('summary', {}, `${rest.length} more`), ...rest),
 		html('p', {}, ...parts.map((part, index) => index % 2 ? html('code', {}, part) : part),
@@ -220,21 +296,35 @@ function isNode(absent) {
 	return ['daemon', 'node', 'producer'].includes(absent.kind);
 }
 
+/** @param {string} name @param {?string} kind */
+function storeName(name, kind) {
+	return kind !== null && kind in OWN_GROUPS ? html('em', {}, OWN_GROUPS[kind]) : nameCell(name);
+}
+
+/**
+ * A host without a name appears as a peer id, which is shortened.
+ * @param {?string[]} hosts
+ */
+function hostsCell(hosts) {
+	const names = (hosts || []).map(host => /^[0-9a-f]{64}$/.test(host) ? host.slice(0, SHORT_ID) : host);
+	return names.length === 0 ? null : nameCell([...new Set(names)].sort(byName).join(', '));
+}
+
 /** @param {Store[]} stores @param {Absent[]} absent */
 function showStores(stores, absent) {
 	const worstFirst = ['down', 'weak', 'good'];
 	const sorted = [...stores].sort((a, b) => (
 		worstFirst.indexOf(a.health) - worstFirst.indexOf(b.health) || byName(a.store, b.store)));
 	const rows = sorted.map(store => [
-		store.kind === 'locks' ? html('em', {}, 'lock group') : nameCell(store.store),
+		storeName(store.store, store.kind),
 		badge(store.health === 'weak' ? 'degraded' : store.health), survives(store),
-		store.voters === null ? null : `${store.up} of ${store.voters}`, store.leader, store.kind, store.lag,
-		byteSize(store.disk_bytes),
+		store.voters === null ? null : `${store.up} of ${store.voters}`, store.leader, hostsCell(store.hosts), store.kind,
+		store.lag, byteSize(store.disk_bytes),
 	]);
 	const gone = absent.filter(store => !isNode(store)).map(store => [
-		nameCell(store.absent), badge(store.state), null, null, null, store.kind, null, null,
+		storeName(store.absent, store.kind), badge(store.state), null, null, null, store.host, store.kind, null, null,
 	]);
-	const headings = ['Name', 'Health', 'Survives', 'Voters up', 'Leader', 'Kind', 'Lag', 'Size'];
+	const headings = ['Name', 'Health', 'Survives', 'Voters up', 'Leader', 'Hosts', 'Kind', 'Lag', 'Size'];
 
 	showTable('stores', headings, [...gone, ...rows], 'No store is served.');
 }
@@ -267,6 +357,8 @@ function updatePeers(status) {
 		const problem = problemOf(peer);
 		return problem ? {...peer, state: String(problem.problem)} : peer;
 	});
+	hostNames = new Set([...peers.map(peer => peer.host), ...status.stores.flatMap(store => store.hosts)]
+		.flatMap(host => host ? [host.toLowerCase()] : []));
 }
 
 /** Places the hosts on an ellipse, in the order of their names, so that they keep their positions between polls. */
@@ -370,6 +462,14 @@ function downsample(samples) {
 }
 
 /**
+ * The records that no worker or consumer has yet.
+ * @param {Backlog} backlog
+ */
+function waiting(backlog) {
+	return backlog.lag === null ? null : Math.max(0, backlog.lag - (backlog.in_flight || 0));
+}
+
+/**
  * Adds a sample to the history of a backlog, and returns that history.
  * @param {Backlog} backlog with a known lag @param {number} time @param {number} previousTime of the preceding poll, or 0 if that failed
  */
@@ -377,7 +477,7 @@ function addSample(backlog, time, previousTime) {
 	const key = JSON.stringify([backlog.kind, backlog.stream, backlog.group]);
 	const earlier = series.get(key) || [];
 	const afterGap = earlier.length === 0 || earlier[earlier.length - 1].time !== previousTime;
-	const sample = {time, lag: Number(backlog.lag), afterGap};
+	const sample = {time, lag: Number(waiting(backlog)), afterGap};
 	const samples = [...(earlier.length < SAMPLES_MAX ? earlier : downsample(earlier)), sample];
 
 	series.set(key, samples);
@@ -439,12 +539,13 @@ function showBacklogs(backlogs, previousTime) {
 		return [
 			nameCell(backlog.stream, backlog.group === null ? '' : html('span', {class: 'muted'}, ` / ${backlog.group}`)),
 			badges.length > 0 ? nameCell(...badges.flatMap(one => [one, ' '])) : members,
-			backlog.lag && backlog.lag.toLocaleString('en'), backlog.lag ? duration(backlog.oldest_s) : null,
+			...[waiting(backlog), backlog.in_flight].map(figure => figure && figure.toLocaleString('en')),
+			backlog.lag ? duration(backlog.oldest_s) : null,
 			describeRate(samples), backlog.kind, samples.length > 0 ? drawPlot(samples) : null,
 		];
 	});
 
-	showTable('backlogs', ['Name', 'State', 'Waiting', 'Oldest', 'Growth', 'Kind', 'History'], rows,
+	showTable('backlogs', ['Name', 'State', 'Waiting', 'Running', 'Oldest', 'Growth', 'Kind', 'History'], rows,
 		'No stream or queue is listed.');
 }
 
@@ -468,8 +569,8 @@ function showStatus(answer) {
 	updatedAt = Date.now();
 
 	showVerdict(status);
-	showStores(status.stores, status.absent);
 	updatePeers(status);
+	showStores(status.stores, status.absent);
 	showHosts();
 	showBacklogs(status.backlogs, previousTime);
 	show('updated', `Updated ${clock(updatedAt)}`);
@@ -494,7 +595,7 @@ async function askForToken(refused) {
 }
 
 /**
- * Returns the JSON lines of a route. Throws an Error whose message is meant for the user.
+ * Returns the JSON lines of a route. Throws a Failure, or a SyntaxError for an answer that is not JSON.
  * @param {string} route @returns {Promise<any[]>}
  */
 async function get(route) {
@@ -504,18 +605,32 @@ async function get(route) {
 	const response = await fetch(route, {
 		headers: token ? {Authorization: `Bearer ${token}`} : {}, cache: 'no-store', signal: timeout.signal,
 	}).catch(() => {
-		throw new Error('the gateway does not answer');
+		throw new Failure('the gateway does not answer');
 	});
 
-	if (response.status === 401) {
+	if (response.status === 401 || (token && TOKEN_REFUSALS.includes(response.status))) {
 		await askForToken(token);
 		return get(route);
 	}
 	if (!response.ok) {
 		const problem = await response.json().catch(() => ({}));
-		throw new Error(problem.detail ? problem.detail.replace(/^mosaik-\w+: /, '') : `HTTP status ${response.status}`);
+		throw new Failure(problem.detail ? problem.detail.replace(/^mosaik-\w+: /, '') : `HTTP status ${response.status}`);
 	}
-	return (await response.text()).split('\n').filter(Boolean).map(line => JSON.parse(line));
+	const text = await response.text().catch(() => {
+		throw new Failure('the answer of the gateway was cut off');
+	});
+	return text.split('\n').filter(Boolean).map(line => JSON.parse(line));
+}
+
+/**
+ * Any other error than a Failure means that the answer had an unexpected form. Its text goes only to the console.
+ * @param {unknown} error
+ */
+function asFailure(error) {
+	if (error instanceof Failure)
+		return error;
+	console.error(error);
+	return new Failure('this page cannot read the answer; reload it, and check any proxy before the gateway');
 }
 
 /**
@@ -523,7 +638,7 @@ async function get(route) {
  * @param {string} route @param {(answer: any[] | Error) => void} receive
  */
 function poll(route, receive) {
-	get(route).then(receive).catch(receive).finally(() => setTimeout(poll, POLL_MS, route, receive));
+	get(route).then(receive).catch(error => receive(asFailure(error))).finally(() => setTimeout(poll, POLL_MS, route, receive));
 }
 
 byId('login').addEventListener('submit', event => {

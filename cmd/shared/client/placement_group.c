@@ -1,9 +1,7 @@
 /* placement_group.c - see placement_group.h. */
 #include "cmd/shared/client/placement_group.h"
 
-#include "cmd/shared/options/group_key.h"
-#include "consensus/member/group.h"
-#include "core/base/memory.h"
+#include "cmd/shared/options/group_identity.h"
 #include "stores/collections/collection.h"
 #include "streams/replica/stream_state.h"
 
@@ -22,13 +20,8 @@ static struct state state_of(const struct pool_spec *spec)
 struct id placement_group(const struct pool_record *record, const struct common *common)
 {
 	const struct pool_spec *spec = &record->spec;
-	struct group_terms terms = {.key = group_key(common, spec->kind, spec->name, NULL),
-		.timing = spec->timing == TIMING_LAN ? raft_timing_lan : raft_timing_default,
+	const struct group_identity identity = {spec->kind, spec->name, .timing = spec->timing,
 		.generation = record->is_adopted ? 0 : record->generation};
-	struct state state = state_of(spec);
-	struct id group = group_id_of(&terms, &state);
 
-	state.ops->free(state.self);
-	memory_wipe(&terms, sizeof terms);
-	return group;
+	return group_identity_id(common, &identity, state_of(spec));
 }

@@ -5,7 +5,7 @@
 #include "cmd/shared/options/options.h"
 #include "stores/pool/pool_request.h"
 
-#define PLACEMENT_TEXT_SIZE 768
+#define PLACEMENT_TEXT_SIZE 1536
 
 struct placement_error {
 	int status;
@@ -16,7 +16,9 @@ struct placement_error {
 /* For any verdict but POOL_DONE. One that is not final means that the time is up. */
 void placement_describe(const struct common *common, const struct pool_progress *progress, enum pool_verdict verdict,
 	const struct pool_answer *answer, struct placement_error *out);
-/* Prints that error, and returns its exit status. */
+/* For `create` on an existing store. Returns false, and the error, if a compared setting is not the present one. */
+bool placement_compare(const struct pool_progress *progress, const struct store_settings *present, struct placement_error *out);
+/* Prints the error of placement_describe, and returns its exit status. */
 int placement_report(const struct common *common, const struct pool_progress *progress, enum pool_verdict verdict,
 	const struct pool_answer *answer);
 

@@ -331,6 +331,29 @@ enum error remote_status(const struct client_fact *fact, struct client_status *o
 	return error;
 }
 
+int remote_health(struct remote *remote, struct group_status *out)
+{
+	struct client_status member;
+	struct client_fact answer;
+	enum error error = remote_ask(remote, &(struct client_request){.kind = REQUEST_HEALTH}, &answer);
+
+	if (error != OK)
+		return remote_outcome(remote, error);
+	if (client_status_decode(answer.bytes, &member) != OK)
+		return remote_malformed();
+	*out = member.status;
+	client_status_fini(&member);
+	return EXIT_YES;
+}
+
+void remote_pause_until(struct remote *remote, msec until)
+{
+	struct client_fact fact;
+
+	while (remote_now(remote) < until && remote_next(remote, until, &fact))
+		continue;
+}
+
 bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 {
 	if ((remote->client.found.group.skills & skills) != skills)
@@ -551,6 +574,11 @@ struct catalog_client *remote_detach(struct remote *remote, struct id *group)
 {
 	*group = remote->client.last_group;
 	return &remote->catalog;
+}
+
+const struct remote_wanted *remote_target(const struct remote *remote)
+{
+	return &remote->wanted;
 }
 
 const struct catalog *remote_catalog(const struct remote *remote)

@@ -78,6 +78,7 @@ int remote_free(struct remote *remote, int status);
 const char *remote_unlisted(const struct remote *remote, char hint[REMOTE_HINT_SIZE]);
 
 struct runtime *remote_runtime(struct remote *remote); /* for stdin, stdout and CMD, whose events end remote_wait */
+const struct remote_wanted *remote_target(const struct remote *remote); /* borrowed */
 struct session *remote_session(struct remote *remote);
 /* Hands the connection over to the caller, with the id of the group that was found. Only remote_free may follow. */
 struct catalog_client *remote_detach(struct remote *remote, struct id *group);
@@ -149,7 +150,7 @@ bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
 int remote_print(struct remote *remote, struct bytes data);
 /* Returns why the client has had no member for several seconds, as a static text, or NULL. */
 const char *remote_outage(const struct remote *remote);
-/* Whether the client has lost a store that the pool has destroyed. It needs POOL_DESTROYED_SUBJECT among its subjects. */
+/* Whether the client has lost a store that the pool has destroyed. */
 bool remote_is_destroyed(const struct remote *remote);
 bool remote_is_cancelled(const struct remote *remote);
 /* If the client is waiting because a ticket was refused, prints that error and returns true. */
@@ -188,5 +189,8 @@ msec remote_now(const struct remote *remote);
  * Decodes the group's status from a response or event; prints an error if it is malformed. Free *out with client_status_fini.
  */
 MUST_CHECK enum error remote_status(const struct client_fact *fact, struct client_status *out);
+/* Asks the member for the group's status, which needs no quorum. Prints any error, and returns the exit status. */
+int remote_health(struct remote *remote, struct group_status *out);
+void remote_pause_until(struct remote *remote, msec until); /* drops the events that arrive meanwhile */
 
 #endif

@@ -25,11 +25,11 @@ static void ask_for_name(struct remote *remote)
 	struct excerpt_query query = {.kind = wanted->kind,
 		.name = wanted->name,
 		.others = runs_long ? CATALOG_PEERS_MAX : OTHERS_MAX,
-		.subject = {NODE_CUT_OFF_SUBJECT, POOL_NOTE_SUBJECT}};
+		.subject = {NODE_CUT_OFF_SUBJECT, POOL_NOTE_SUBJECT, POOL_DESTROYED_SUBJECT}};
 
 	for (size_t i = 0; wanted->subjects && wanted->subjects[i]; i++) {
-		ASSERT(i + 2 < EXCERPT_SUBJECTS_MAX);
-		query.subject[i + 2] = wanted->subjects[i];
+		ASSERT(i + 3 < EXCERPT_SUBJECTS_MAX);
+		query.subject[i + 3] = wanted->subjects[i];
 	}
 	node_lookup_set(remote->catalog.node, &query);
 }

@@ -6,8 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/survey/recall.h"
 #include "client/survey/upgrade.h"
+#include "cmd/shared/client/absence_text.h"
 #include "cmd/shared/client/isolation.h"
+#include "cmd/shared/client/placement.h"
+#include "cmd/shared/client/registry_reader.h"
+#include "cmd/shared/client/view.h"
+#include "core/wire/advice.h"
 #include "mesh/discovery/pool_note.h"
 #include "cmd/shared/session/refusal.h"
 #include "node/known_stores.h"
@@ -41,9 +47,9 @@ static void report_ambiguous(const struct remote_failure *failure)
 	id_format_short(&other->id, id[1]);
 	if (strcmp(wanted->kind, "stream") == 0)
 		report("ambiguous", NULL,
-			"stream '%s' on network '%s' exists twice, as %s and %s; stop the replicas of one, "
-			"which 'mosaik-stream members --id ID' lists",
-			wanted->name, network, id[0], id[1]);
+			"stream '%s' on network '%s' exists twice, as %s and %s; 'mosaik catalog stores' lists their hosts. "
+			"Delete a placed one with %s, or stop the replicas of a served one",
+			wanted->name, network, id[0], id[1], ADVICE("mosaik stream destroy %s --id ID", wanted->name));
 	else if (size == strcspn(other->types, " ") && memcmp(one->types, other->types, size) == 0)
 		report("ambiguous", NULL,
 			"%s '%s' on network '%s' is ambiguous: it matches %s%s%s and %s%s%s; choose one with --id",
@@ -68,6 +74,14 @@ static void report_other(const struct remote_failure *failure)
 	else
 		report("id", NULL, "no %s '%s' on network '%s' has an id that begins with '%s'", wanted->kind, wanted->name,
 			network, wanted->id);
+}
+
+static void report_superseded(const struct remote_failure *failure)
+{
+	const struct remote *remote = failure->remote;
+
+	report("destroyed", NULL, "%s '%s' was destroyed, and created again as '%s' instead of '%s'; restart this command",
+		remote->wanted.kind, remote->wanted.name, remote->client.found.other_types, remote->client.types);
 }
 
 /* If a node fails to serve the group, prints its fault instead of the advice to start a node. */
@@ -102,22 +116,42 @@ static bool has_pool(const struct catalog *catalog)
 	return false;
 }
 
+static size_t count_daemons(const struct catalog *catalog, uint64_t skills)
+{
+	size_t count = 0;
+
+	CATALOG_EACH (peer, catalog)
+		count += known_is_daemon(&peer->entry->card) && (peer->entry->card.skills & skills) == skills;
+	return count;
+}
+
+static const char *missing_text(const struct remote *remote)
+{
+	const struct catalog *catalog = remote_catalog(remote);
+
+	if (strcmp(remote->wanted.kind, REGISTRY_KIND) != 0 || count_daemons(catalog, 0) == 0)
+		return remote->wanted.missing;
+	return has_pool(catalog) ? "the daemons of the pool have no registry yet; 'mosaik status' shows the cause"
+				 : "no daemon has a pool; restart the running daemons with --pool, or with the line 'pool' "
+				   "in mosaik.conf";
+}
+
 const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
 {
 	const struct remote_wanted *wanted = &remote->wanted;
+	const char *kind = wanted->kind;
 	char network[OPTIONS_NETWORK_SIZE];
 
 	if (wanted->missing)
 		return "";
 	options_network_words(&remote->catalog.common, network);
 	if (may_be_placed(wanted)) {
-		snprintf(out, REMOTE_ADVICE_SIZE,
-			"; if the %s is new, start 'mosaik bootstrap --pool %s &', and run 'mosaik %s create %s'", wanted->kind,
-			network, wanted->kind, wanted->name);
+		snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, start 'mosaik bootstrap --pool %s &', and run %s", kind,
+			network, ADVICE("mosaik %s create %s", kind, wanted->name));
 		return out;
 	}
-	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s %s --data DIR &'", wanted->kind,
-		wanted->kind, strcmp(wanted->kind, "group") == 0 ? "join" : "serve", wanted->name, network);
+	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s %s --data DIR &'", kind, kind,
+		strcmp(kind, "group") == 0 ? "join" : "serve", wanted->name, network);
 	return out;
 }
 
@@ -125,25 +159,85 @@ const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADV
 static const char *creation_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
 {
 	const struct remote_wanted *wanted = &remote->wanted;
-	size_t daemons = 0;
+	const struct catalog *catalog = remote_catalog(remote);
+	size_t daemons = count_daemons(catalog, SKILL_DURABLE);
 
-	if (has_pool(catalog_client_catalog(&remote->catalog)) && may_be_placed(wanted)) {
-		snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, run 'mosaik %s create %s'", wanted->kind, wanted->kind,
-			wanted->name);
+	if (may_be_placed(wanted) && count_daemons(catalog, 0) > 0) {
+		char network[OPTIONS_NETWORK_SIZE], restart[OPTIONS_NETWORK_SIZE + 96];
+
+		options_network_words(&remote->catalog.common, network);
+		snprintf(restart, sizeof restart, "restart the daemons with --pool, as in 'mosaik bootstrap %s --pool', and ",
+			network);
+		snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, %srun %s", wanted->kind,
+			has_pool(catalog) ? "" : restart, ADVICE("mosaik %s create %s", wanted->kind, wanted->name));
 		return out;
 	}
-	CATALOG_EACH (peer, catalog_client_catalog(&remote->catalog))
-		daemons += known_is_daemon(&peer->entry->card) && (peer->entry->card.skills & SKILL_DURABLE) != 0;
 	if (daemons == 0)
 		return remote_start_advice(remote, out);
-	snprintf(out, REMOTE_ADVICE_SIZE,
-		"; if the %s is new, add 'serve %s %s%s --expect %d' to mosaik.conf on %s, and reload", wanted->kind,
-		wanted->kind, wanted->name, strcmp(wanted->kind, "stream") == 0 ? " --keep 7d" : "", daemons >= 3 ? 3 : 1,
-		daemons >= 3 ? "three hosts" : "one host");
+	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, add 'serve %s %s --expect %d' to mosaik.conf on %s, and reload",
+		wanted->kind, wanted->kind, wanted->name, daemons >= 3 ? 3 : 1, daemons >= 3 ? "three hosts" : "one host");
 	return out;
 }
 
-static void report_unlisted(const struct remote *remote)
+static bool is_remembered(struct remote *remote)
+{
+	const struct catalog *catalog = remote_catalog(remote);
+	struct network_view view = view_open(&remote->catalog, RECALL_PARTS);
+
+	recall_want(view.survey, catalog);
+	view_ask(&view, msec_min(RECALL_TIMEOUT, (remote->catalog.session.deadline - remote_now(remote)) / 4));
+	bool is_known = recall_has_store(view.survey, catalog, remote->wanted.kind, remote->wanted.name);
+
+	view_close(&view);
+	return is_known;
+}
+
+static enum pool_existence read_existence(struct remote *remote, enum query_level level, const struct pool_request *request,
+	struct pool_answer *answer)
+{
+	struct registry_reader reader;
+
+	registry_reader_open(&reader, &remote->catalog, level);
+	bool is_answered = registry_reader_ask(&reader, request, answer);
+
+	registry_reader_close(&reader);
+	return is_answered ? pool_lookup_existence(answer) : EXISTENCE_UNKNOWN;
+}
+
+/* A registry without a quorum can still name the hosts of a store, but cannot prove that one is missing. */
+static enum pool_existence find_existence(struct remote *remote, const struct pool_request *request, struct pool_answer *answer)
+{
+	enum pool_existence existence = read_existence(remote, QUERY_STRONG, request, answer);
+
+	if (existence == EXISTENCE_UNKNOWN && read_existence(remote, QUERY_LOCAL, request, answer) == EXISTENCE_PLACED)
+		return EXISTENCE_PLACED;
+	return existence == EXISTENCE_NONE && answer->records == 0 && is_remembered(remote) ? EXISTENCE_UNREGISTERED
+											    : existence;
+}
+
+/* Returns false, and prints nothing, if the network has no registry that could know the store. */
+static bool report_absence(struct remote *remote, const char *near)
+{
+	static const char *const hints[] = {"use -w 10s to wait for it", NULL};
+	char text[ABSENCE_TEXT_SIZE];
+	struct pool_request request;
+	struct pool_answer answer;
+
+	if (!pool_lookup_by_name(remote->wanted.kind, remote->wanted.name, &request) ||
+		!placement_has_registry(remote_catalog(remote)))
+		return false;
+	enum pool_existence existence = find_existence(remote, &request, &answer);
+
+	if (existence == EXISTENCE_NONE && (*near || !may_be_placed(&remote->wanted)))
+		report("no-store", hints, "%s '%s' does not exist%s", remote->wanted.kind, remote->wanted.name,
+			*near ? near : creation_advice(remote, text));
+	else
+		report(existence == EXISTENCE_NONE ? "no-store" : "no-replica", hints, "%s",
+			absence_text(&request, existence, &answer.record[0], text));
+	return true;
+}
+
+static void report_unlisted(struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 	const struct common *common = &remote->catalog.common;
@@ -154,9 +248,10 @@ static void report_unlisted(const struct remote *remote)
 	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers",
 		catalog_client_catalog(&remote->catalog)->live);
 	(void)remote_unlisted(remote, near);
-	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'%s",
-		plain ? "member" : "replica", wanted->kind, wanted->name, common->network_text,
-		*near ? near : creation_advice(remote, advice));
+	if (!report_absence(remote, near))
+		report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'%s",
+			plain ? "member" : "replica", wanted->kind, wanted->name, common->network_text,
+			*near ? near : creation_advice(remote, advice));
 }
 
 static void report_not_found(const struct remote_failure *failure)
@@ -173,7 +268,7 @@ static void report_not_found(const struct remote_failure *failure)
 		report("no-answer", NULL, "%s '%s' was not found on network '%s': %s", wanted->kind, wanted->name, network,
 			isolation);
 	else if (wanted->missing)
-		report("missing", NULL, "network '%s': %s", network, wanted->missing);
+		report("missing", NULL, "network '%s': %s", network, missing_text(remote));
 	else
 		report_unlisted(remote);
 }
@@ -275,7 +370,7 @@ static void report_member_failed(const struct remote_failure *failure)
 
 static void report_no_memory(const struct remote_failure *failure)
 {
-	static const char *const hints[] = {"delete data, or raise --quota or the memory limit; 'mosaik status' names the host",
+	static const char *const hints[] = {"delete data, or raise the limit; 'mosaik status' names the limit and the host",
 		NULL};
 
 	report("no-capacity", hints, "%s '%s' would exceed its quota or the memory budget of a replica; %s",
@@ -363,6 +458,7 @@ static const struct cause_row {
 	[CAUSE_NO_PEER] = {EXIT_UNAVAILABLE, .report = report_not_found},
 	[CAUSE_UNLISTED] = {EXIT_UNAVAILABLE, .report = report_not_found},
 	[CAUSE_OTHER_GROUP] = {EXIT_UNAVAILABLE, .report = report_other},
+	[CAUSE_SUPERSEDED] = {EXIT_UNAVAILABLE, .report = report_superseded},
 	[CAUSE_AMBIGUOUS] = {EXIT_UNAVAILABLE, .report = report_ambiguous},
 	[CAUSE_OTHER_HISTORY] = {EXIT_UNAVAILABLE, .report = report_redirected},
 	[CAUSE_TURNED_AWAY] = {EXIT_UNAVAILABLE, .report = report_unreached, .is_outage = true},
@@ -556,5 +652,5 @@ void remote_report_warning(struct remote *remote, enum group_client_action warni
 		warn("still waiting: the members of %s '%s' that were found use a different key", remote->wanted.kind,
 			remote->wanted.name);
 	else
-		warn("still waiting: %s", isolation_check(&remote->catalog, isolation) ? isolation : remote->wanted.missing);
+		warn("still waiting: %s", isolation_check(&remote->catalog, isolation) ? isolation : missing_text(remote));
 }

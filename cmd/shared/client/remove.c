@@ -9,13 +9,15 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "core/wire/advice.h"
 #include "client/survey/removal.h"
 #include "cmd/shared/client/dismiss.h"
-#include "cmd/shared/client/tour.h"
+#include "cmd/shared/client/placement_group.h"
+#include "cmd/shared/client/tour_registry.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/shared/options/group_key.h"
 #include "node/known_stores.h"
-#include "stores/pool/pool_request.h"
+#include "stores/pool/pool_retirement.h"
 
 /* All times are in msec. */
 #define SILENCE_WAIT 15000  /* for a leader to notice that a voter has stopped */
@@ -24,6 +26,7 @@
 struct remove_run {
 	struct tour tour;
 	struct removal removal;
+	struct tour_records placed;
 	const char *peer;
 	bool awaits_moves; /* the pool may be replacing the node, which keeps its votes in placed stores until then */
 };
@@ -48,6 +51,12 @@ static void learn_peers(struct remove_run *run)
 
 		for (size_t n = 0; n < status->member_count; n++)
 			removal_learn(&run->removal, &status->member[n].member.peer, bytes_of_text(status->member[n].host));
+	}
+	for (size_t i = 0; i < run->placed.count; i++) {
+		const struct pool_record *record = &run->placed.record[i];
+
+		for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++)
+			removal_learn(&run->removal, &host->peer, bytes_of_text(host->name));
 	}
 }
 
@@ -138,7 +147,7 @@ static int refuse_if_alive(struct remove_run *run)
 
 static bool is_pending_registry(const struct tour_group *group)
 {
-	return group->state == STORE_PENDING && strcmp(group->kind, REGISTRY_KIND) == 0;
+	return group->state == STORE_PENDING && tour_registry_is(group);
 }
 
 static bool is_placed(const struct remove_run *run, const struct tour_group *group)
@@ -153,21 +162,19 @@ static bool is_placed(const struct remove_run *run, const struct tour_group *gro
 static bool update_registry(struct remove_run *run, struct tour_group *registry, const struct id *peer)
 {
 	struct pool_answer *answer = memory_new(sizeof *answer);
-	struct buffer encoded = {0}, received = {0};
+	const struct pool_request removal = {.verb = POOL_REMOVE_HOST, .peer = *peer};
+	struct buffer encoded = {0};
 
-	pool_request_encode(&(struct pool_request){.verb = POOL_REMOVE_HOST, .peer = *peer}, &encoded);
-	struct client_request request = {.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&encoded)};
+	pool_request_encode(&removal, &encoded);
+	const struct client_request request = {.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&encoded)};
 
-	if (leader_link_ask(&run->tour.search, &registry->link, request, &received) != OK ||
-		pool_answer_decode(buffer_bytes(&received), answer) != OK)
+	if (!tour_registry_query(&run->tour, registry, &removal, answer))
 		answer->verdict = POOL_AWAITS_MOVES;
-	request.kind = REQUEST_PROPOSE;
 	if (answer->verdict == POOL_NEEDS_CHANGE)
 		registry->was_asked |= tour_ask(&run->tour, registry, request) == OK;
 	bool is_final = pool_verdict_is_final(answer->verdict);
 
 	buffer_fini(&encoded);
-	buffer_fini(&received);
 	memory_free(answer);
 	return !is_final;
 }
@@ -220,10 +227,11 @@ static int report_group(const struct remove_run *run, const struct tour_group *g
 }
 
 /* Names each group that is not finished. A group without a quorum decides the exit status. */
-static int report_groups(const struct remove_run *run)
+static int report_groups(struct remove_run *run)
 {
 	int status = EXIT_YES;
 
+	tour_registry_skip_destroyed(&run->tour);
 	for (size_t i = 0; i < run->tour.groups.count; i++) {
 		int own = report_group(run, tour_at(&run->tour, i));
 
@@ -231,6 +239,26 @@ static int report_groups(const struct remove_run *run)
 			status = own;
 	}
 	return status;
+}
+
+/* The catalog may still list such a store, but it has no survivor that could recover it. */
+static void report_last_copies(struct remove_run *run)
+{
+	for (size_t i = 0; i < run->placed.count; i++) {
+		const struct pool_record *record = &run->placed.record[i];
+		const struct pool_host *host = pool_retirement_last_copy(record, &run->removal.named);
+
+		if (!host)
+			continue;
+		const struct id id = placement_group(record, &run->tour.search.client->common);
+		struct tour_group *group = id_table_get(&run->tour.groups, &id);
+
+		if (group && group->state == STORE_DOWN)
+			group->state = STORE_FINISHED;
+		warn("%s '%s' has its only copy on %s: keep that disk and start the host again, or give up the data with %s",
+			record->spec.kind, record->spec.name, host->name,
+			ADVICE("mosaik %s destroy %s --force", record->spec.kind, record->spec.name));
+	}
 }
 
 static int refuse_unknown(struct remove_run *run)
@@ -263,6 +291,8 @@ static int remove_peer(struct remove_run *run)
 	int status;
 
 	tour_find_leaders(&run->tour);
+	if (!run->tour.named)
+		tour_registry_list(&run->tour, &run->placed);
 	learn_peers(run);
 	if (run->tour.search.client->over != 0)
 		return run->tour.search.client->over;
@@ -284,6 +314,7 @@ static int remove_peer(struct remove_run *run)
 	status = refuse_if_alive(run);
 	if (status != EXIT_YES)
 		return status;
+	report_last_copies(run);
 	for (size_t i = 0; i < run->tour.groups.count; i++)
 		run->awaits_moves |= is_pending_registry(tour_at(&run->tour, i));
 	tour_repeat(&run->tour, step, run);
@@ -303,6 +334,7 @@ static int run_removal(struct remove_run *run)
 
 	tour_fini(&run->tour);
 	removal_fini(&run->removal);
+	memory_free(run->placed.record);
 	return status;
 }
 

@@ -22,6 +22,7 @@
 #include "disk/raftlog/store_survey.h"
 #include "io/os/directory.h"
 #include "streams/replica/stream_state.h"
+#include "core/wire/advice.h"
 
 struct drop_search {
 	const struct data_drop *drop;
@@ -177,9 +178,9 @@ static int drop_in(const struct data_drop *drop, const char *directory)
 		error = data_drop_files(directory, &search.group[0]);
 		if (error == EBUSY)
 			fail(EXIT_TEMPORARY, "in-use", NULL,
-				"%s '%s' is placed by the pool: use destroy, or stop the daemon to drop only this copy. "
+				"%s '%s' is placed by the pool: use %s, or stop the daemon to drop only this copy. "
 				"Nothing was changed",
-				drop->kind, drop->name);
+				drop->kind, drop->name, ADVICE("mosaik %s destroy %s", drop->kind, drop->name));
 		return error;
 	}
 	if (search.count == 1)

@@ -49,7 +49,7 @@ void data_label_of(const struct participant_options *options, struct store_label
 	store_label_set(out, STORE_LABEL_NAME, bytes_of_text(options->name));
 	store_label_set(out, STORE_LABEL_TYPES, bytes_of(types, size));
 	store_label_set(out, STORE_LABEL_CAPACITY, bytes_of_text(types[size] ? types + size + 1 : ""));
-	store_label_set(out, STORE_LABEL_LAN, bytes_of_text(options->lan ? "yes" : ""));
+	store_label_set(out, STORE_LABEL_LAN, bytes_of_text(options->timing == STORE_TIMING_LAN ? "yes" : ""));
 	store_label_set(out, STORE_LABEL_KEY, bytes_of_text(options->key_path ? "yes" : ""));
 	if (options->policy)
 		set_rules(options->policy, out);
@@ -113,9 +113,9 @@ int data_label_report(const struct participant_options *options, const struct st
 	id_format(&rival->group, group);
 	if (rival->kind == STORE_OTHER_OPTIONS && store_label_generation(&rival->label) != options->generation)
 		report("options", NULL,
-			"'%s/%s' holds another %s '%s', which %s. Move that directory away, or use another name", options->data,
-			group, options->kind, options->name,
-			store_label_generation(&rival->label) != 0 ? "the pool has placed" : "was served without the pool");
+			"'%s/%s' holds another %s '%s', which the pool has placed. "
+			"Move that directory away, or use another name",
+			options->data, group, options->kind, options->name);
 	else if (rival->kind == STORE_OTHER_OPTIONS)
 		report_options(options, rival, group);
 	else

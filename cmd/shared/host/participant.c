@@ -25,7 +25,7 @@
 #include "cmd/shared/session/session_stats.h"
 #include "cmd/shared/options/shared_key.h"
 #include "consensus/member/group_role.h"
-#include "consensus/member/incarnation.h"
+#include "consensus/raft/incarnation.h"
 #include "stores/locks/lock_list.h"
 #include "stores/locks/lock_state.h"
 #include "mesh/discovery/pool_note.h"
@@ -133,7 +133,7 @@ static void prepare(struct participant *participant, msec now, struct async_open
 	const struct participant_options *wanted = &participant->options;
 	struct group_options options = {.state = wanted->state(wanted->self), .external = wanted->external,
 		.preference = wanted->preference, .expect = wanted->expect, .join_only = wanted->join_only,
-		.adoption = wanted->adoption,
+		.adoption = wanted->adoption, .own_settings = wanted->settings,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
 		.always_merges = wanted->is_lock_group,
 		.durable = wanted->data != NULL, .incarnation = incarnation_tagged(participant_random()),

@@ -51,8 +51,7 @@ struct participant_options {
 	bool join_only;
 	bool tell_applied;
 	bool tell_changes;
-	bool lan;                        /* raft_timing_lan */
-	bool wan;                        /* raft_timing_wan */
+	enum store_timing timing;
 	unsigned reluctance;             /* see raft_tuning.h; 0: the default */
 	bool observers_read;             /* as in group.h */
 	bool is_lock_group;              /* the group of the network's lock servers; it is common, as in node.h */
@@ -64,6 +63,7 @@ struct participant_options {
 	enum { STOP_LEAVES, STOP_KEEPS_VOTE } on_stop;   /* what participant_leave does; a vote can be kept only with `data` */
 	enum other_secret_rule on_other_secret;
 	enum preference preference;
+	const struct store_settings *settings;   /* borrowed; see group_options.own_settings */
 	uint64_t quota;                  /* bytes; 0 or UINT64_MAX: none */
 	struct memory_shortage *shortage;   /* is set if the store ends, or is not opened, for lack of memory; may be NULL */
 	uint64_t generation, adoption;   /* as in group.h */

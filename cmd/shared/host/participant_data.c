@@ -12,10 +12,9 @@
 
 #include "core/base/memory.h"
 #include "cmd/shared/host/data_key.h"
-#include "cmd/shared/options/group_key.h"
+#include "cmd/shared/options/group_identity.h"
 #include "cmd/shared/options/key_file.h"
 #include "io/keys/key.h"
-#include "consensus/raft/raft_tuning.h"
 #include "disk/raftlog/store_directory.h"
 #include "disk/raftlog/store_survey.h"
 
@@ -32,24 +31,24 @@ uint64_t participant_random(void)
 	return number;
 }
 
+static struct group_identity identity_of(const struct participant_options *options)
+{
+	return (struct group_identity){options->kind, options->name, options->key_path, options->policy, options->timing,
+		options->copies_min, options->generation};
+}
+
 struct group_terms participant_terms(const struct common *common, const struct participant_options *options)
 {
-	return (struct group_terms){.key = group_key(common, options->kind, options->name, options->key_path),
-		.timing = options->lan ? raft_timing_lan : options->wan ? raft_timing_wan : raft_timing_default,
-		.copies_min = options->copies_min,
-		.generation = options->generation,
-		.rules = options->policy ? ticket_policy_digest(options->policy) : (struct id){{0}}};
+	const struct group_identity identity = identity_of(options);
+
+	return group_identity_terms(common, &identity);
 }
 
 struct id participant_group(const struct common *common, const struct participant_options *options)
 {
-	struct group_terms terms = participant_terms(common, options);
-	struct state state = options->state(options->self);
-	struct id id = group_id_of(&terms, &state);
+	const struct group_identity identity = identity_of(options);
 
-	state.ops->free(state.self);
-	memory_wipe(&terms, sizeof terms);
-	return id;
+	return group_identity_id(common, &identity, options->state(options->self));
 }
 
 /* Builds the path DATA/<group id><tail>. */

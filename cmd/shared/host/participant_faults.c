@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cmd/shared/host/participant.h"
+#include "cmd/shared/options/setting_text.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/history_text.h"
 #include "consensus/member/group_admission.h"
@@ -50,12 +51,29 @@ void participant_faults_set_coded(const struct participant *participant, const c
 	set_fault(participant, key, code, text != NULL ? line : NULL);
 }
 
+void participant_faults_append_edit(const struct participant *participant, const struct store_settings *edit,
+	char text[ENTRY_NAME_MAX])
+{
+	const char *kind = participant->options.kind, *name = participant->options.name, *key = participant->options.key_path;
+	const size_t size = strlen(text), used = strlen(kind) + strlen(name) + sizeof " '' " + size;
+	/* A fault stays, and a namesake may appear meanwhile, so the command always has the id. */
+	struct edited_store store = {kind, name, &participant->id, key};
+	char command[ADVICE_SIZE];
+
+	if (used + strlen(setting_text_edit_command_of(&store, edit, command)) > ENTRY_NAME_MAX && key)
+		store.key_path = "FILE";
+	if (used + strlen(setting_text_edit_command_of(&store, edit, command)) > ENTRY_NAME_MAX)
+		store.name = "NAME";
+	setting_text_edit_command_of(&store, edit, command);
+	snprintf(text + size, ENTRY_NAME_MAX - size, "%.*s", (int)(ENTRY_NAME_MAX - size - 1), command);
+}
+
 static void set_history_fault(const struct participant *participant, size_t number, const char *text)
 {
 	char topic[30];
 
 	snprintf(topic, sizeof topic, "history %zu", number);
-	participant_faults_set(participant, topic, text);
+	participant_faults_set_coded(participant, topic, number >= FAULT_FIRST_ARCHIVE ? FAULT_ARCHIVE : FAULT_OTHER, text);
 }
 
 /* ---- archives ---- */

@@ -10,6 +10,7 @@
 #include "disk/raftlog/archive_file.h"
 
 struct participant;
+struct store_settings;
 
 struct participant_history {
 	struct archive_name written;   /* the archive of the state that is being discarded; empty: none */
@@ -41,6 +42,9 @@ void participant_faults_close(struct participant *participant);
 
 /* Replaces the store's fault on this topic. text: follows the kind and name of the store; NULL withdraws the fault. */
 void participant_faults_set(const struct participant *participant, const char *topic, const char *text);
+/* Appends the `edit` command to the text of a fault. It says NAME if the fault has no room for the store's name. */
+void participant_faults_append_edit(const struct participant *participant, const struct store_settings *edit,
+	char text[ENTRY_NAME_MAX]);
 void participant_faults_set_coded(const struct participant *participant, const char *topic, enum fault_code code,
 	const char *text);
 /* Reports the errno of a failed write or open. That fault outlasts the participant, until the store has been opened again. */

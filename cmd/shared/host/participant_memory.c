@@ -12,6 +12,8 @@
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_overflow.h"
 #include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
+#include "consensus/state/store_limits.h"
 #include "core/base/minmax.h"
 #include "io/os/memory_left.h"
 #include "io/os/memory_limit.h"
@@ -132,7 +134,24 @@ struct warning {
 static const struct warning budget_warning = {"memory", "is the largest store, and all stores take about",
 	"of the memory budget. At 100%, writes that add data are refused. Delete data, or raise the memory limit"};
 static const struct warning quota_warning = {"quota", "takes about",
-	"of its quota. At 100%, writes that add data are refused. Delete data, or raise --quota"};
+	"of its quota. At 100%, writes that add data are refused. Delete data, or "};
+
+/* A plain group has only the quota of each member. */
+static void append_quota_advice(const struct participant *participant, char text[ENTRY_NAME_MAX])
+{
+	const size_t size = strlen(text);
+	struct store_settings edit = {0};
+
+	if (store_settings_of_kind(participant->options.kind) != 0) {
+		const struct store_info info = group_settings_info(participant->group);
+
+		if (!store_limits_replica_binds(&info))
+			edit = store_limits_raise(&info, SETTING_QUOTA, 0);
+	}
+	snprintf(text + size, ENTRY_NAME_MAX - size, "%s", edit.named ? "run " : "restart this replica with a higher --quota");
+	if (edit.named)
+		participant_faults_append_edit(participant, &edit, text);
+}
 
 static void set_warning(const struct participant *participant, const struct warning *warning, unsigned percent, unsigned *last)
 {
@@ -141,6 +160,8 @@ static void set_warning(const struct participant *participant, const struct warn
 	if (percent == *last)
 		return;
 	snprintf(text, sizeof text, "%s %u%% %s", warning->before, percent, warning->after);
+	if (warning == &quota_warning && percent > 0)
+		append_quota_advice(participant, text);
 	if (*last == 0)
 		warn("%s '%s' %s", participant->options.kind, participant->options.name, text);
 	participant_faults_set(participant, warning->topic, percent > 0 ? text : NULL);
@@ -160,7 +181,6 @@ void participant_memory_turn(struct participant *participant, msec now)
 {
 	const struct session_memory *all = &participant->session->memory;
 	struct participant_memory *own = &participant->memory;
-	uint64_t quota = participant->options.quota;
 
 	if (participant->session->leaving)
 		return;
@@ -170,10 +190,11 @@ void participant_memory_turn(struct participant *participant, msec now)
 		(void)group_overflow_halt(participant->group);
 	set_warning(participant, &budget_warning,
 		all->warning > 0 && id_equal(&all->largest, &participant->id) ? all->warning : 0, &own->of_budget);
-	if (quota > 0)
-		set_warning(participant, &quota_warning,
-			memory_budget_warning(group_memory_use(participant->group).state, quota, own->of_quota),
-			&own->of_quota);
+	uint64_t quota = node_memory_quota(runtime_node(participant->session->runtime), &participant->id);
+
+	set_warning(participant, &quota_warning,
+		quota > 0 ? memory_budget_warning(group_memory_use(participant->group).state, quota, own->of_quota) : 0,
+		&own->of_quota);
 }
 
 void participant_memory_close(struct participant *participant)

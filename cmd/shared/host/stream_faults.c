@@ -6,7 +6,10 @@
 
 #include "cmd/shared/options/notice.h"
 #include "cmd/shared/options/retention_text.h"
+#include "cmd/shared/options/setting_text.h"
 #include "consensus/member/group_annex.h"
+#include "consensus/member/group_settings.h"
+#include "consensus/state/store_limits.h"
 #include "disk/raftlog/store_directory.h"
 
 #define LIST_EVERY 1000 /* msec */
@@ -92,17 +95,25 @@ static void report_stranded(struct stream_faults *faults, msec now, bool is_stra
 	}
 }
 
+static void raise_full(const struct stream_faults *faults)
+{
+	const struct store_info info = group_settings_info(faults->participant->group);
+	const struct store_settings edit = store_limits_halve_retention(&info, DISK_RESERVE_ROOM);
+	char text[ENTRY_NAME_MAX];
+
+	snprintf(text, sizeof text, "accepts no records: no quorum has %u MiB of free disk space. Free some%s",
+		(unsigned)(DISK_RESERVE_ROOM / MIB), edit.named != 0 ? ", or delete its older half with " : "");
+	if (edit.named != 0)
+		participant_faults_append_edit(faults->participant, &edit, text);
+	raise_fault(faults, "intake", text);
+}
+
 static void report_intake(struct stream_faults *faults, enum stream_intake intake)
 {
-	char full[ENTRY_NAME_MAX];
-
 	if (intake == faults->intake)
 		return;
-	snprintf(full, sizeof full,
-		"accepts no records: no quorum has %u MiB of free disk space. Free some, or lower the retention",
-		(unsigned)(DISK_RESERVE_ROOM / MIB));
 	if (intake == STREAM_IS_FULL)
-		raise_fault(faults, "intake", full);
+		raise_full(faults);
 	else if (intake == STREAM_IS_RESTORING)
 		raise_fault(faults, "intake", "is closed until its restore ends. If that was interrupted, run it again");
 	else if (intake == STREAM_IS_OPEN && faults->intake != STREAM_IS_STARTING)
@@ -138,16 +149,23 @@ static bool is_same(struct stream_retention a, struct stream_retention b)
 static void report_retention(struct stream_faults *faults)
 {
 	struct stream_retention retention = stream_state_summary(group_state(faults->participant->group))->retention;
-	char in_force[RETENTION_TEXT_SIZE], configured[RETENTION_TEXT_SIZE];
+	char in_force[RETENTION_TEXT_SIZE], configured[RETENTION_TEXT_SIZE], command[ADVICE_SIZE];
+	const struct store_settings edit = {SETTING_BIT(SETTING_KEEP),
+		.keep = {faults->configured.bytes, faults->configured.age}};
 
 	/* A placed stream has no option that could be corrected. */
 	if (participant_generation(faults->participant) == 0 && !is_same(retention, faults->in_force) &&
 		!is_same(retention, faults->configured)) {
+		const struct participant *participant = faults->participant;
+		const struct edited_store store = {STREAM_KIND, participant->options.name, &participant->id,
+			participant->options.key_path};
+
 		retention_text_format(retention, in_force);
 		retention_text_format(faults->configured, configured);
 		warn("stream '%s' has the retention '%s', not '%s': --keep applies only to a new stream, "
-		     "and 'mosaik-stream keep' changes it",
-			faults->participant->options.name, in_force, configured);
+		     "and %s changes it",
+			faults->participant->options.name, in_force, configured,
+			setting_text_edit_command_of(&store, &edit, command));
 	}
 	faults->in_force = retention;
 }
@@ -175,9 +193,8 @@ static void report_archives(struct stream_faults *faults, msec now, struct range
 	if (exists)
 		snprintf(text, sizeof text, "has archived the records of an earlier copy in '%.160s'", path);
 	if (exists && incarnation != faults->incarnation)
-		raise_fault(faults, "records", text);
-	else
-		participant_faults_set(participant, "records", exists ? text : NULL);
+		warn("stream '%s' %s", participant->options.name, text);
+	participant_faults_set_coded(participant, "records", FAULT_ARCHIVE, exists ? text : NULL);
 	faults->incarnation = incarnation;
 	faults->list_archives_at = exists ? now + LIST_EVERY : MSEC_NEVER;
 }

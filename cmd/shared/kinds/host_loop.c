@@ -7,7 +7,6 @@
 #include "cmd/shared/kinds/placed_line.h"
 #include "cmd/shared/locks/lock_service.h"
 #include "cmd/shared/options/rules.h"
-#include "cmd/shared/options/timing.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
 #include "io/os/needs.h"
@@ -183,9 +182,7 @@ static void closing(void *self)
 
 void host_loop_add(struct host_loop *loop, struct store_line line)
 {
-	timing_check(line.lan, line.wan);
 	line.policy = rule_policy(loop->common);
-	line.quota = loop->common->quota;
 	if (loop->vote.never)
 		line.preference = PREFER_OBSERVER;
 	if (loop->vote.never && line.family != FAMILY_LOG && !line.key_path && loop->common->rules.count == 0)

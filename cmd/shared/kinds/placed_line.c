@@ -1,16 +1,15 @@
 /* placed_line.c - see placed_line.h. */
 #include "cmd/shared/kinds/placed_line.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "cmd/shared/client/catalog_client.h"
 #include "cmd/shared/client/placement.h"
-#include "cmd/shared/options/timing.h"
+#include "core/wire/placed_id.h"
 #include "disk/raftlog/store_survey.h"
 #include "mesh/discovery/group_name.h"
 #include "mesh/discovery/pool_note.h"
 #include "node/known_stores.h"
+#include "stores/pool/pool_call.h"
+#include "stores/pool/pool_settings.h"
 
 #define CATALOG_WAIT 2000 /* msec */
 
@@ -20,36 +19,20 @@ struct store_line placed_line_new(const struct pool_record *record)
 	struct store_line line = store_line_new(&(struct store_identity){.kind = spec->kind,
 		.name = spec->name,
 		.types = spec->types,
-		.capacity = spec->capacity,
-		.generation = record->is_adopted ? 0 : record->generation,
-		.lan = spec->timing == TIMING_LAN});
+		.settings = pool_settings_from_spec(spec),
+		.generation = record->is_adopted ? 0 : record->generation});
 
 	line.adoption = record->is_adopted ? record->generation : 0;
-	line.wan = spec->timing == TIMING_WAN;
-	line.quota = spec->quota;
 	line.expect = spec->replicas;
+	if (record->has_default_replicas)
+		line.settings = store_settings_select(&line.settings, ~SETTING_BIT(SETTING_REPLICAS));
 	line.join_only = true;
-	if (line.family == FAMILY_STREAM)
-		line.stream = (struct stream_member_options){{spec->keep_bytes, spec->keep_age}, spec->attempts};
 	return line;
 }
 
 struct pool_spec placed_line_spec(const struct store_line *line)
 {
-	struct pool_spec spec = {.capacity = line->shape.capacity,
-		.quota = line->quota == UINT64_MAX ? 0 : line->quota,
-		.timing = line->lan ? TIMING_LAN
-			: line->wan ? TIMING_WAN
-				    : TIMING_DEFAULT,
-		.keep_bytes = line->stream.retention.bytes,
-		.keep_age = line->stream.retention.age,
-		.attempts = line->stream.attempts_max};
-	const char *types = group_name_read(line->listed).types;
-
-	snprintf(spec.kind, sizeof spec.kind, "%s", line->kind);
-	snprintf(spec.name, sizeof spec.name, "%s", line->name);
-	snprintf(spec.types, sizeof spec.types, "%.*s", (int)strcspn(types, " "), types);
-	return spec;
+	return pool_settings_to_spec(line->kind, line->name, &line->settings);
 }
 
 struct pool_spec placed_line_select(const struct store_identity *identity)
@@ -65,30 +48,18 @@ struct pool_spec placed_line_select(const struct store_identity *identity)
 	return spec;
 }
 
-static struct pool_spec spec_of(const struct store_line *line, const struct placement_settings *settings)
+int placed_line_create(const struct common *common, const struct store_identity *identity, bool if_absent)
 {
-	struct pool_spec spec = placed_line_spec(line);
+	struct store_line line = store_line_new(identity);
+	const struct pool_spec spec = placed_line_spec(&line);
+	const uint32_t named = identity->settings.named | (identity->types ? SETTING_BIT(SETTING_TYPES) : 0);
+	const struct store_settings given = store_settings_select(&line.settings, named);
+	const struct store_settings compared = pool_call_compared(&given, if_absent);
 
-	if (settings->replicas > POOL_REPLICAS_MAX || (settings->replicas != 0 && settings->replicas % 2 == 0))
-		usage_error("--replicas must be 1, 3 or 5");
-	if (settings->tag && (strlen(settings->tag) > POOL_NAME_MAX || !card_is_name(bytes_of_text(settings->tag))))
-		usage_error("--on needs a tag of 1 to %d bytes, without control characters", POOL_NAME_MAX);
-	if (settings->tag)
-		(void)options_id("tag", settings->tag);
-	spec.replicas = (uint8_t)settings->replicas;
-	snprintf(spec.tag, sizeof spec.tag, "%s", settings->tag ? settings->tag : "");
-	return spec;
-}
-
-int placed_line_create(const struct common *common, struct store_line line, const struct placement_settings *settings)
-{
-	const struct pool_spec spec = spec_of(&line, settings);
-
-	timing_check(line.lan, line.wan);
 	if (line.key_path || common->rules.count > 0)
 		usage_error("a placed store cannot have a key file (-k, MOSAIK_GROUP_KEY) or ticket rules; use a serve line");
 	store_line_fini(&line);
-	return placement_create(common, &spec);
+	return placement_ensure(common, &spec, &compared);
 }
 
 static void take_generation(void *generation, const struct id *group, const struct store_label *label)
@@ -115,7 +86,7 @@ static uint64_t generation_in_id(const struct card *card, const struct id *group
 {
 	uint64_t generation = known_origin_of(card, group).generation;
 
-	return generation == bytes_get_be64(group->byte) ? generation : 0;
+	return generation == placed_id_generation(group) ? generation : 0;
 }
 
 static uint64_t listed_generation(const struct catalog *catalog, const struct store_line *line)

@@ -9,7 +9,7 @@
 #include "cmd/shared/kinds/placed_line.h"
 #include "cmd/shared/options/rules.h"
 
-static struct remote_wanted wanted_of(const struct repair *repair)
+struct remote_wanted repair_wanted(const struct repair *repair)
 {
 	return (struct remote_wanted){.common = repair->common,
 		.kind = repair->store.kind,
@@ -23,7 +23,7 @@ static struct remote_wanted wanted_of(const struct repair *repair)
 int repair_status(struct repair repair, enum status_shown shown)
 {
 	const struct status_options options = {repair.common, shown, repair.is_local, repair.follows};
-	struct remote_wanted wanted = wanted_of(&repair);
+	struct remote_wanted wanted = repair_wanted(&repair);
 
 	status_check(&options);
 	wanted.target = TARGET_SEED;
@@ -41,12 +41,12 @@ int repair_resolve(struct repair repair)
 	msec span = line.lease_span;
 
 	store_line_fini(&line);
-	return resolve_discard(wanted_of(&repair), repair.discard, span > 0 ? span + GROUP_RIVAL_MARGIN : 0);
+	return resolve_discard(repair_wanted(&repair), repair.discard, span > 0 ? span + GROUP_RIVAL_MARGIN : 0);
 }
 
 int repair_declare_dead(struct repair repair, const char *peer)
 {
-	return remove_from_group(wanted_of(&repair), peer);
+	return remove_from_group(repair_wanted(&repair), peer);
 }
 
 int repair_recover(struct repair repair)
@@ -80,10 +80,11 @@ static bool group_of_label(const void *self, const struct store_label *label, st
 	struct collection_shape shape = {0};
 
 	store.types = label->value[STORE_LABEL_TYPES];
-	store.capacity = strtoull(label->value[STORE_LABEL_CAPACITY], NULL, 10);
+	store_settings_set_number(&store.settings, SETTING_CAPACITY, strtoull(label->value[STORE_LABEL_CAPACITY], NULL, 10));
 	store.machine = label->value[STORE_LABEL_SM_ID][0] ? label->value[STORE_LABEL_SM_ID] : NULL;
 	store.generation = store_label_generation(label);
-	store.lan = label->value[STORE_LABEL_LAN][0];
+	store_settings_set_number(&store.settings, SETTING_TIMING,
+		label->value[STORE_LABEL_LAN][0] ? STORE_TIMING_LAN : STORE_TIMING_DEFAULT);
 	if (collection_kind_from_name(bytes_of_text(store.kind), &shape.kind) == OK &&
 		collection_types_from_text(bytes_of_text(store.types), &shape) != OK)
 		return false;

@@ -20,6 +20,8 @@ struct repair { /* the pointers are borrowed */
 	.new_key = (settings)->new_key, .data = (settings)->data, .from_survivors = (settings)->from_survivors, \
 	.is_local = (settings)->local, .follows = (settings)->follow
 
+struct remote_wanted repair_wanted(const struct repair *repair); /* selects the group for remote_find */
+
 /* Through a member. */
 int repair_status(struct repair repair, enum status_shown shown);
 int repair_resolve(struct repair repair);

@@ -3,13 +3,16 @@
 
 #include "cmd/shared/host/job_ages.h"
 #include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
 #include "streams/replica/stream_state.h"
 
 static int attach_stream(void *self, struct group *group, void *files)
 {
 	struct store_host *host = self;
+	const struct store_settings *settings = &host->line.settings;
+	const struct stream_member_options options = {{settings->keep.bytes, settings->keep.age}, settings->attempts};
 
-	return stream_member_open(&host->participant, group, files, &host->line.stream, &host->stream);
+	return stream_member_open(&host->participant, group, files, &options, &host->stream);
 }
 
 static void detach_stream(void *self)
@@ -73,7 +76,8 @@ bool store_host_is_unused(const struct store_host *host)
 		return false;
 	/* A queue whose workers keep up is usually empty. */
 	if (host->line.family == FAMILY_COLLECTION && host->line.shape.kind == COLLECTION_PQUEUE)
-		return group_role(group).position == 0 || pqueue_is_cleared(group_state(group));
+		return group_role(group).position == group_settings_logged(group)->edits ||
+			pqueue_is_cleared(group_state(group));
 	return true;
 }
 

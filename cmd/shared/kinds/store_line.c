@@ -17,6 +17,7 @@
 #include "mesh/discovery/group_name.h"
 #include "stores/collections/lease.h"
 #include "stores/pool/pool_request.h"
+#include "stores/pool/pool_settings.h"
 
 /* ---- the kinds ---- */
 
@@ -32,7 +33,8 @@ static void describe_collection(struct store_line *line, const struct store_iden
 
 	ASSERT(error == OK);
 	line->key_path = copy_optional(identity->key_path);
-	line->shape = collection_shape_of(line->shape.kind, identity->types, identity->capacity);
+	line->shape = collection_shape_of(line->shape.kind, identity->types, line->settings.capacity);
+	(void)pool_settings_set_types(&line->settings, line->kind, identity->types);
 	values_listed(&line->shape, bytes_of_text(line->name), &listed);
 	buffer_append(&listed, bytes_of("\0", 1));
 	line->listed = (char *)listed.data;
@@ -136,9 +138,11 @@ struct store_line store_line_new(const struct store_identity *identity)
 		at++;
 		ASSERT(at < sizeof kinds / sizeof *kinds);
 	}
-	struct store_line line = {kinds[at].name, kinds[at].family, memory_copy_text(identity->name), .lan = identity->lan,
-		.generation = identity->generation, .lease_span = kinds[at].lease_span};
+	struct store_line line = {kinds[at].name, kinds[at].family, memory_copy_text(identity->name),
+		.settings = store_settings_defaults(identity->kind), .generation = identity->generation,
+		.lease_span = kinds[at].lease_span};
 
+	store_settings_apply(&line.settings, &identity->settings);
 	families[line.family].describe(&line, identity);
 	return line;
 }
@@ -159,10 +163,9 @@ bool store_line_equal(const struct store_line *a, const struct store_line *b)
 {
 	return strcmp(a->kind, b->kind) == 0 && strcmp(a->listed, b->listed) == 0 && texts_equal(a->key_path, b->key_path) &&
 		a->keep.commands == b->keep.commands && a->keep.bytes == b->keep.bytes && a->expect == b->expect &&
-		memcmp(&a->stream, &b->stream, sizeof a->stream) == 0 && a->preference == b->preference &&
-		a->join_only == b->join_only && a->lan == b->lan && a->wan == b->wan && a->reluctance == b->reluctance &&
-		a->snapshot_every == b->snapshot_every && texts_equal(a->machine, b->machine) &&
-		commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules) && a->quota == b->quota;
+		store_settings_equal(&a->settings, &b->settings) && a->preference == b->preference &&
+		a->join_only == b->join_only && a->reluctance == b->reluctance && a->snapshot_every == b->snapshot_every &&
+		texts_equal(a->machine, b->machine) && commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules);
 }
 
 void store_line_fini(struct store_line *line)
@@ -185,21 +188,21 @@ struct participant_options store_line_options(struct store_line *line)
 {
 	struct participant_options options = families[line->family].options;
 
+	options.settings = &line->settings;
 	options.self = line;
 	options.kind = line->kind;
 	options.name = line->name;
 	options.listed = line->listed;
 	options.key_path = line->key_path;
 	options.policy = line->policy;
-	options.lan = line->lan;
-	options.wan = line->wan;
+	options.timing = (enum store_timing)line->settings.timing;
 	options.generation = line->generation;
 	options.adoption = line->adoption;
 	options.lease_span = line->lease_span;
 	options.reluctance = line->reluctance;
 	options.external = line->reader != LOG_HAS_NO_READER;
 	options.has_machine = line->reader == LOG_HAS_MACHINE;
-	options.quota = line->quota;
+	options.quota = line->settings.quota;
 	options.expect = line->expect;
 	options.silent_peer = lock_bootstrap_silent_peer;
 	options.preference = line->preference;

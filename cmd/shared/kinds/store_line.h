@@ -8,6 +8,7 @@
 #include "cmd/shared/host/log_retention.h"
 #include "cmd/shared/host/participant.h"
 #include "cmd/shared/host/stream_member.h"
+#include "consensus/state/store_settings.h"
 #include "stores/collections/collection.h"
 
 enum store_family { FAMILY_COLLECTION, FAMILY_LOG, FAMILY_STREAM, FAMILY_REGISTRY };
@@ -17,8 +18,7 @@ struct store_identity {
 	const char *kind; /* "map", ..., "stream", "group" */
 	const char *name;
 	const char *key_path, *types, *machine; /* -k, -T, --sm-id; NULL: not given. A kind ignores those that it lacks */
-	uint64_t capacity;
-	bool lan;
+	struct store_settings settings; /* those that were given; the id depends on the capacity and on --lan */
 	uint64_t generation; /* 0: the store is not placed */
 };
 
@@ -31,7 +31,7 @@ struct store_line {
 	char *listed; /* the name that members publish in the catalog */
 	char *key_path, *machine;
 	struct collection_shape shape; /* of a collection */
-	bool lan;
+	struct store_settings settings; /* all of its kind; a group may have a timing and a quota */
 	uint64_t generation;
 	msec lease_span; /* how long a lease on an entry can outlive its history; 0: the kind has none that matter */
 
@@ -39,19 +39,16 @@ struct store_line {
 	const struct ticket_policy *policy; /* borrowed, or own_policy; NULL: none */
 	struct ticket_policy *own_policy;
 	char *rules; /* the texts of own_policy, one on each line */
-	struct stream_member_options stream;
 	struct log_retention keep; /* of a log */
 	enum { LOG_HAS_NO_READER, LOG_IS_PRINTED, LOG_HAS_MACHINE } reader;
 	char **argv; /* that state machine, for the daemon; ends with NULL; NULL: none */
 	uint64_t snapshot_every;
 	uint64_t adoption; /* as in group.h */
-	uint64_t quota; /* bytes; 0 or UINT64_MAX: none */
 	uint8_t expect;
 	enum preference preference;
 	unsigned reluctance; /* 0: not reluctant */
 	bool join_only;
 	bool has_ambiguous_keep; /* see retention_text_parse_line; implies join_only */
-	bool wan;
 };
 
 struct store_line store_line_new(const struct store_identity *identity); /* invalid types or names exit with status 64 */

@@ -14,7 +14,7 @@ struct id lock_identity_of_lock(const struct common *common, const char *group, 
 		&(struct participant_options){.kind = "lock",
 			.name = group,
 			.key_path = key_path,
-			.lan = true,
+			.timing = STORE_TIMING_LAN,
 			.state = lock_service_state});
 
 	return id_derive(&id, bytes_of_text(name));

@@ -342,7 +342,7 @@ static const struct participant_options member = {.kind = LOCK_GROUP_KIND,
 	.state = lock_service_state,
 	.over = over,
 	.opened = on_reopened,
-	.lan = true,
+	.timing = STORE_TIMING_LAN,
 	.tell_changes = true,
 	.is_lock_group = true};
 

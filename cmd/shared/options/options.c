@@ -107,11 +107,29 @@ static void rows_add(struct option_rows *rows, const struct option_row *row)
 	rows->row[rows->count++] = row;
 }
 
+static bool rows_have(const struct option_rows *rows, const char *name)
+{
+	for (size_t i = 0; i < rows->count; i++)
+		if (strcmp(rows->row[i]->name, name) == 0)
+			return true;
+	return false;
+}
+
 void options_rows(const struct command *command, struct option_rows *rows)
 {
 	*rows = (struct option_rows){0};
-	for (const struct option_row *row = command->options; row && row->name; row++)
-		rows_add(rows, row);
+	size_t settings = command->kinds ? setting_options_rows(command->kinds, rows->of_settings) : 0;
+
+	for (const struct option_row *row = command->options; row && row->name; row++) {
+		if (!option_is_setting(row))
+			rows_add(rows, row);
+		for (size_t i = 0; option_is_setting(row) && i < settings; i++)
+			if (strcmp(rows->of_settings[i].name, row->name) == 0)
+				rows_add(rows, &rows->of_settings[i]);
+	}
+	for (size_t i = 0; i < settings; i++)
+		if (!rows_have(rows, rows->of_settings[i].name))
+			rows_add(rows, &rows->of_settings[i]);
 	rows->own = rows->count;
 	for (const struct option_row *row = common_rows; row->name; row++)
 		if (command->common && options_has_word(command->common, row->name))

@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "consensus/state/store_settings.h"
 #include "core/base/log.h"
 #include "core/base/time.h"
 #include "cmd/shared/formats/framing.h"
@@ -60,10 +61,22 @@ static inline bool option_is_flag(const struct option_row *row)
 	return row->kind == OPTION_FLAG || row->kind == OPTION_COUNT || row->kind == OPTION_VARIANT_1 || row->kind == OPTION_VARIANT_2;
 }
 
+/* Whether the row has only a name, which refers to an option of setting_options.h. */
+static inline bool option_is_setting(const struct option_row *row)
+{
+	return row->kind == OPTION_FLAG && row->offset == 0;
+}
+
 /* Evaluates to the offset of the field. Does not compile if the field has another type. */
 #define OPTION_FIELD(settings, field, type) \
 	(offsetof(settings, field) + \
 		0 * sizeof(char[__builtin_types_compatible_p(type, __typeof__(((settings *)0)->field)) ? 1 : -1]))
+
+/* The options of a store's settings, as they were given; see setting_options.h. */
+struct setting_words {
+	struct texts texts[SETTINGS];
+	bool lan, wan;
+};
 
 struct access;
 struct host_config;
@@ -86,7 +99,8 @@ struct common {
 	struct texts tickets;        /* --ticket */
 	struct texts raw_tickets;    /* --raw-ticket */
 	struct texts rules;          /* --require-ticket of a store or group: see rule_policy */
-	uint64_t memory_limit, quota;   /* --memory-limit and --quota of a program that serves: see OPTION_LIMIT */
+	uint64_t memory_limit;       /* --memory-limit of a program that serves: see OPTION_LIMIT */
+	struct setting_words store;
 	bool no_local;
 	const char *discover;        /* "mdns", "dht", both with a comma, or "none"; NULL: as "none" */
 	unsigned ways;               /* enum discover_way: what that means */
@@ -135,6 +149,7 @@ struct command {
 	size_t subcommand_size;                /* of a row of that table; 0: it is only a struct subcommand */
 	const struct help_note *notes;         /* NULL: none */
 	const char *common;                    /* long names of the common options that it takes: "network peer no-local" */
+	const char *kinds;                     /* of the stores whose settings are options (setting_options.h); NULL: none */
 	const char *framings;                  /* names of the framings that it takes; NULL: all */
 	bool framing_of_input;                 /* -F says how stdin is framed; -j beside it is about stdout alone */
 	const char *environment_prefix;        /* e.g. "MOSAIK_BOOTSTRAP_"; NULL: none */

@@ -5,7 +5,7 @@
 #ifndef CMD_OPTIONS_INTERNAL_H
 #define CMD_OPTIONS_INTERNAL_H
 
-#include "cmd/shared/options/options.h"
+#include "cmd/shared/options/setting_options.h"
 
 #define OPTIONS_ROWS_MAX 128
 #define OPTIONS_STATS_PERIOD 1000   /* msec; for --stats without a value */
@@ -19,6 +19,7 @@ static inline bool options_has_optional_text(const struct option_row *row)
 /* A command's own rows, then the common ones that it takes. */
 struct option_rows {
 	const struct option_row *row[OPTIONS_ROWS_MAX];
+	struct option_row of_settings[SETTING_OPTIONS_MAX];
 	size_t own;
 	size_t count;
 };

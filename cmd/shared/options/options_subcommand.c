@@ -56,22 +56,27 @@ const char *options_synonym_of(const struct command *command, const struct subco
 	return NULL;
 }
 
-static bool lists(const struct subcommand *row, const char *option)
+/* The subcommands of a serve line are kinds. */
+static bool lists(const struct command *command, const struct subcommand *row, const char *option)
 {
-	return row->options && options_has_word(row->options, option);
+	if (!row->options)
+		return false;
+	const char *kinds = command->kinds && options_has_word(command->kinds, row->name) ? row->name : command->kinds;
+
+	return options_has_word(row->options, option) || (kinds && setting_options_include(kinds, row->options, option));
 }
 
 bool options_is_scoped(const struct command *command, const char *option)
 {
 	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
-		if (lists(row, option))
+		if (lists(command, row, option))
 			return true;
 	return false;
 }
 
 bool options_is_taken(const struct command *command, const struct subcommand *verb, const char *option)
 {
-	return lists(verb, option) || !options_is_scoped(command, option);
+	return lists(command, verb, option) || !options_is_scoped(command, option);
 }
 
 static bool is_typed(const struct common *common, size_t row)

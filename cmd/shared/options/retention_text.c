@@ -2,6 +2,7 @@
 #include "cmd/shared/options/retention_text.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "core/base/text.h"
@@ -57,50 +58,73 @@ static void append_value(char out[RETENTION_TEXT_SIZE], uint64_t value, const st
 		unit->suffix);
 }
 
-_Noreturn static void refuse_ambiguous(const char *text, msec age)
+__attribute__((format(printf, 2, 3))) static bool refuse(char problem[RETENTION_PROBLEM_SIZE], const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(problem, RETENTION_PROBLEM_SIZE, format, arguments);
+	va_end(arguments);
+	return false;
+}
+
+static bool refuse_ambiguous(const char *text, msec age, char problem[RETENTION_PROBLEM_SIZE])
 {
 	char time[RETENTION_TEXT_SIZE] = "";
 
 	append_value(time, (uint64_t)age, time_units);
-	usage_error("retention '%s' could be a time or a size; write %s for minutes, or %.*sM for mebibytes", text, time,
-		(int)strcspn(text, ".m"), text);
+	return refuse(problem, "retention '%s' could be a time or a size; write %s for minutes, or %.*sM for mebibytes", text,
+		time, (int)strcspn(text, ".m"), text);
 }
 
-/* is_ambiguous: NULL refuses such a value. */
-static void add_limit(struct stream_retention *retention, const char *text, bool *is_ambiguous)
+static bool add_limit(struct stream_retention *retention, const char *text, bool *is_ambiguous,
+	char problem[RETENTION_PROBLEM_SIZE])
 {
 	struct stream_retention before = *retention;
 	enum retention_limit kind = retention_text_read_limit(text, retention);
 	bool is_time = kind != RETENTION_IS_SIZE;
 
 	if (kind == RETENTION_IS_INVALID)
-		usage_error("retention '%s' is not a size (100G), a time (7d) or 'all'", text);
+		return refuse(problem, "retention '%s' is not a size (100G), a time (7d) or 'all'", text);
 	if (kind == RETENTION_LACKS_UNIT)
-		usage_error("retention '%s' has no unit; write %sd for days, %sM for mebibytes, or %sB for bytes", text, text,
-			text, text);
+		return refuse(problem, "retention '%s' has no unit; write %sd for days, %sM for mebibytes, or %sB for bytes",
+			text, text, text, text);
 	if (kind == RETENTION_IS_AMBIGUOUS && !is_ambiguous)
-		refuse_ambiguous(text, retention->age);
+		return refuse_ambiguous(text, retention->age, problem);
 	if (kind == RETENTION_IS_AMBIGUOUS)
 		*is_ambiguous = true;
 	if (retention->age == 0 || retention->bytes == 0)
-		usage_error("retention '%s' would delete every record at once", text);
+		return refuse(problem, "retention '%s' would delete every record at once", text);
 	if (is_time ? before.age != MSEC_NEVER : before.bytes != UINT64_MAX)
-		usage_error("retention '%s' is a second %s; give at most one size and one time", text,
+		return refuse(problem, "retention '%s' is a second %s; give at most one size and one time", text,
 			is_time ? "time" : "size");
+	return true;
+}
+
+bool retention_text_read(const struct texts *values, bool *is_ambiguous, struct stream_retention *out,
+	char problem[RETENTION_PROBLEM_SIZE])
+{
+	*out = STREAM_KEEP_ALL;
+	if (values->count == 0)
+		return refuse(problem, RETENTION_IS_MISSING);
+	for (size_t i = 0; i < values->count; i++) {
+		bool is_all = strcmp(values->text[i], "all") == 0;
+
+		if (is_all && values->count > 1)
+			return refuse(problem, "retention 'all' cannot be combined with a limit");
+		if (!is_all && !add_limit(out, values->text[i], is_ambiguous, problem))
+			return false;
+	}
+	return true;
 }
 
 struct stream_retention retention_text_parse_line(const struct texts *values, bool *is_ambiguous)
 {
-	struct stream_retention retention = STREAM_KEEP_ALL;
+	char problem[RETENTION_PROBLEM_SIZE];
+	struct stream_retention retention;
 
-	if (values->count == 0)
-		usage_error("a replicated stream needs --keep, such as 100G, 7d or 'all'; its producers need --replicated");
-	for (size_t i = 0; i < values->count; i++) {
-		if (strcmp(values->text[i], "all") != 0)
-			add_limit(&retention, values->text[i], is_ambiguous);
-		else if (values->count > 1)
-			usage_error("retention 'all' cannot be combined with a limit");
-	}
+	if (!retention_text_read(values, is_ambiguous, &retention, problem))
+		usage_error("%s", problem);
 	return retention;
 }
 

@@ -10,6 +10,8 @@
 #include "streams/replica/stream_command.h"
 
 #define RETENTION_TEXT_SIZE 48
+#define RETENTION_PROBLEM_SIZE 256
+#define RETENTION_IS_MISSING "a replicated stream needs --keep, such as 100G, 7d or 'all'; its producers need --replicated"
 
 enum retention_limit {
 	RETENTION_IS_INVALID,
@@ -25,6 +27,9 @@ bool retention_text_is_limit(const char *text); /* a number with a unit */
 struct stream_retention retention_text_parse(const struct texts *values);
 /* The same, but an ambiguous value counts as minutes, and sets *is_ambiguous. No stream may be created with the result then. */
 struct stream_retention retention_text_parse_line(const struct texts *values, bool *is_ambiguous);
+/* The same without an exit: returns false and a message. is_ambiguous: NULL refuses such a value. */
+bool retention_text_read(const struct texts *values, bool *is_ambiguous, struct stream_retention *out,
+	char problem[RETENTION_PROBLEM_SIZE]);
 /* Writes those values exactly, separated by a space: "7d 100G". */
 void retention_text_format(struct stream_retention retention, char out[RETENTION_TEXT_SIZE]);
 

@@ -8,7 +8,9 @@
 #define DELETING \
 	"clear declare-dead del delete-group dismiss drain drop keep pop pop-front recover remove resolve restore revoke " \
 	"reset-mark rewind rm rm-range take trim truncate"
-#define ONCE_SERVED(kind) ", while 'mosaik " kind " serve STORE --data DIR' runs"
+#define ONCE_CREATED(kind) ", after 'mosaik " kind " create STORE'"
+#define REMOVING "delete rm remove purge"
+#define DESTROY_STORE "'destroy STORE' to delete the whole store"
 #define COUNT_RECORDS "'mosaik consume --peek --from begin --to end STREAM | wc -l'"
 
 /* The lists are separated by blanks. The first row that matches applies. */
@@ -25,21 +27,32 @@ static const struct habit verb_habits[] = {
 		"'mosaik produce STREAM', with -F raw for a file, or --replicated for a replicated stream"},
 	{"mosaik mosaik-stream", "consume recv receive sub subscribe read cat view", "'mosaik consume STREAM'"},
 	{"mosaik", "ship follow logs", "'mosaik produce --data DIR --file FILE STREAM'"},
-	{"mosaik mosaik-stream mosaik-catalog mosaik-node", "ls list nodes hosts topics stores",
-		"'mosaik catalog peers', 'streams' or 'groups'; 'mosaik map ls STORE' lists a map"},
+	{"mosaik-stream", "ls list topics streams stores",
+		"'mosaik catalog stores', or 'mosaik catalog streams' for all streams"},
+	{"mosaik mosaik-catalog mosaik-node", "stores maps sets vecs cells queues pqueues collections",
+		"'mosaik catalog stores'"},
+	{"mosaik mosaik-stream mosaik-catalog mosaik-node", "ls list nodes hosts topics",
+		"'mosaik catalog peers', 'stores', 'streams' or 'groups'; 'mosaik map ls STORE' lists a map"},
+	{"mosaik-stream", REMOVING " del", "'trim STREAM OFFSET' to delete records, or 'destroy STREAM' to delete the stream"},
+	{"mosaik-map", REMOVING, "'del STORE KEY' to delete a key, 'clear STORE' for all keys, or " DESTROY_STORE},
+	{"mosaik-set mosaik-vec mosaik-pqueue", REMOVING, "'rm' to delete an entry, 'clear STORE' for all, or " DESTROY_STORE},
+	{"mosaik-cell mosaik-once", REMOVING " del", DESTROY_STORE},
+	{"mosaik", "delete rm purge destroy",
+		"'mosaik map del STORE KEY' for a key, or 'mosaik map destroy STORE' for a store of that kind"},
+	{"mosaik", "create new", "'mosaik map create STORE', 'mosaik stream create STREAM', or the same with another kind"},
 	{"mosaik", "lock flock mutex", "'mosaik group lock NAME -- CMD'"},
-	{"mosaik", "put get kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'" ONCE_SERVED("map")},
+	{"mosaik", "put get kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'" ONCE_CREATED("map")},
 	{"mosaik", "xargs queue job jobs run work worker enqueue lpush rpush",
-		"'mosaik pqueue add STORE PRIORITY VALUE' and 'mosaik pqueue work STORE -- CMD'" ONCE_SERVED("pqueue")},
+		"'mosaik pqueue add STORE PRIORITY VALUE' and 'mosaik pqueue work STORE -- CMD'" ONCE_CREATED("pqueue")},
 	{"mosaik", "start daemon server agent", "'mosaik bootstrap'"},
 	{"mosaik", "init", "'mosaik key network' for a new network, or 'mosaik access init' for its CA"},
 	{"mosaik", "members", "'mosaik catalog peers', or 'mosaik map members STORE'"},
 	{"mosaik", "count wc", COUNT_RECORDS " for records, 'mosaik map len STORE' for keys, or 'mosaik map incr STORE KEY'"},
 	{"mosaik mosaik-map", "incr incrby count counter increment",
-		"'mosaik map incr STORE KEY' or 'mosaik map len STORE'" ONCE_SERVED("map")},
+		"'mosaik map incr STORE KEY' or 'mosaik map len STORE'" ONCE_CREATED("map")},
 	{"mosaik mosaik-map", "decr dec decrement", "'mosaik map incr STORE KEY --by -1'"},
 	{"mosaik-stream", "len count size wc", COUNT_RECORDS ", or 'info' for a replicated stream"},
-	{"mosaik-stream", "add", "'serve' to create a stream, or 'mosaik produce --replicated STREAM' to publish"},
+	{"mosaik-stream", "add", "'create' to create a stream, or 'mosaik produce --replicated STREAM' to publish"},
 	{"mosaik mosaik-map", "exists", "'mosaik map has STORE KEY'"},
 	{"mosaik mosaik-map", "expire setex", "'mosaik map put STORE KEY VALUE --ttl DUR'"},
 	{"mosaik mosaik-map", "setnx", "'mosaik map cas STORE KEY --absent --to VALUE'"},
@@ -47,8 +60,8 @@ static const struct habit verb_habits[] = {
 	{"mosaik-pqueue", "pop run worker consume", "'work STORE -- CMD' to run the jobs"},
 	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue", "list", "'ls'"},
 	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue", "count size", "'len'"},
-	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue mosaik-cell mosaik-once mosaik-stream", "create new init start",
-		"'serve'"},
+	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue mosaik-cell mosaik-once mosaik-stream", "new init start",
+		"'create STORE'"},
 	{.words = NULL},
 };
 
@@ -73,7 +86,7 @@ static const struct {
 } homes[] = {
 	{"map",
 		"serve get put set del rm has ttl clear cas incr txn len keys values ls update dump load watch wait resolve "
-		"declare-dead drop"},
+		"declare-dead drop edit scale adopt"},
 	{"pqueue", "push add take work retry min max reprio rm-range"},
 	{"vec", "push-front pop pop-front index-of insert swap truncate tail"},
 	{"set", "subset"},
@@ -81,7 +94,7 @@ static const struct {
 	{"stream", "info failed rewind delete-group mark marks reset-mark keep trim release"},
 	{"group", "propose query log leader lock locks"},
 	{"backup", "save restore"},
-	{"node", "drain resume remove dismiss recover rekey end-upgrade"},
+	{"node", "drain resume remove dismiss recover rekey end-upgrade rebalance"},
 	{"access", "issue invite join hosts enforce revoke"},
 	{"key", "gen pub network ticket"},
 	{"tdx", "quote verify show"},
@@ -120,7 +133,7 @@ void suggest_verb(const struct command *command, const char *noun, const char *w
 	if (word[strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == '\0')
 		usage_error("unknown %s '%s'; write it in lower case", noun, word);
 	if (strcmp(command->name, "mosaik-set") == 0)
-		usage_error("unknown %s '%s'; to set a key, use 'mosaik map put STORE KEY VALUE'" ONCE_SERVED("map"), noun,
+		usage_error("unknown %s '%s'; to set a key, use 'mosaik map put STORE KEY VALUE'" ONCE_CREATED("map"), noun,
 			word);
 }
 

@@ -6,7 +6,7 @@
 
 /*
  * Exits with status 64 and a suggestion for `word`, which is no subcommand of the program. Returns if there is none. A verb
- * that deletes data is never suggested. noun: "command" or "subcommand".
+ * that deletes data is never suggested for a typing error. noun: "command" or "subcommand".
  */
 void suggest_verb(const struct command *command, const char *noun, const char *word);
 /* The same for an option of another tool, with its dashes. */

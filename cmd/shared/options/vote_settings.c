@@ -2,6 +2,8 @@
 #include "cmd/shared/options/vote_settings.h"
 
 #include "cmd/shared/options/options.h"
+#include "consensus/raft/raft_tuning.h"
+#include "core/base/text.h"
 
 void vote_settings_check(const struct vote_settings *vote, const char *data)
 {
@@ -18,4 +20,16 @@ void vote_settings_check(const struct vote_settings *vote, const char *data)
 bool vote_settings_keeps_vote(const struct vote_settings *vote, const char *data)
 {
 	return data && !vote->never && !vote->leaves;
+}
+
+unsigned vote_settings_reluctance(const char *text)
+{
+	uint64_t factor;
+
+	if (!text || *text == '\0')
+		return text ? RAFT_RELUCTANCE_DEFAULT : 0;
+	if (!text_number(bytes_of_text(text), RAFT_RELUCTANCE_MAX, &factor) || factor < RAFT_RELUCTANCE_DEFAULT)
+		usage_error("--reluctant: '%s' is not a number from %d to %d", text, RAFT_RELUCTANCE_DEFAULT,
+			RAFT_RELUCTANCE_MAX);
+	return (unsigned)factor;
 }

@@ -17,5 +17,7 @@ struct vote_settings {
 void vote_settings_check(const struct vote_settings *vote, const char *data);
 /* Whether the replica remains a voter after a clean stop. */
 bool vote_settings_keeps_vote(const struct vote_settings *vote, const char *data);
+/* Returns the factor of --reluctant[=N]; 0 if text is NULL. Exits with status 64 if it is invalid. */
+unsigned vote_settings_reluctance(const char *text);
 
 #endif

@@ -20,7 +20,7 @@
 #define COLUMN_GAP "  "
 
 struct listing {
-	FILE *file;                           /* NULL: the rows go to `object` */
+	FILE *file;			   /* NULL: the rows go to `object` */
 	struct buffer *object;
 	enum listing_form form;
 	const struct column *columns;
@@ -52,7 +52,7 @@ static void choose(struct listing *listing, const char *wanted)
 		usage_error("%s", problem);
 }
 
-static bool is_number(enum column_kind kind)
+bool listing_is_number(enum column_kind kind)
 {
 	return kind == COLUMN_NUMBER || kind == COLUMN_EXTRA_NUMBER || kind == COLUMN_DETAIL_NUMBER;
 }
@@ -91,13 +91,18 @@ struct listing *listing_new(FILE *file, enum listing_form form, const struct col
 	return listing;
 }
 
-struct listing *listing_new_array(struct buffer *object, const char *name, const struct column *columns)
+struct listing *listing_new_rows(struct buffer *out, const struct column *columns)
 {
 	struct listing *listing = listing_new(NULL, LISTING_JSON, columns, NULL);
 
-	listing->object = object;
-	json_put_open(object, name, '[');
+	listing->object = out;
 	return listing;
+}
+
+struct listing *listing_new_array(struct buffer *object, const char *name, const struct column *columns)
+{
+	json_put_open(object, name, '[');
+	return listing_new_rows(object, columns);
 }
 
 void listing_free(struct listing *listing)
@@ -204,7 +209,7 @@ void listing_number(struct listing *listing, size_t column, uint64_t value)
 	struct buffer *cell = begin_value(listing, column);
 	char text[NUMBER_SIZE];
 
-	ASSERT(is_number(listing->columns[column].kind));
+	ASSERT(listing_is_number(listing->columns[column].kind));
 	snprintf(text, sizeof text, "%llu", (unsigned long long)value);
 	if (cell)
 		put_text(cell, text);
@@ -230,7 +235,7 @@ void listing_real(struct listing *listing, size_t column, double value)
 	char text[NUMBER_SIZE];
 	size_t size;
 
-	ASSERT(is_number(listing->columns[column].kind));
+	ASSERT(listing_is_number(listing->columns[column].kind));
 	ASSERT(value > -1e15 && value < 1e15);
 	size = (size_t)snprintf(text, sizeof text, "%.3f", value);
 	while (text[size - 1] == '0')
@@ -360,7 +365,7 @@ static void print_cell(const struct listing *listing, size_t position, const cha
 	size_t padding = listing->width[position] - display_width(bytes_of_text(text));
 	bool is_last = position + 1 == listing->shown.count;
 
-	if (is_number(listing->columns[listing->shown.one[position]].kind))
+	if (listing_is_number(listing->columns[listing->shown.one[position]].kind))
 		fprintf(listing->file, "%*s%s", (int)padding, "", text);
 	else
 		fprintf(listing->file, "%s%*s", text, is_last ? 0 : (int)padding, "");   /* no blanks at the end of a line */

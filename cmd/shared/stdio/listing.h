@@ -43,12 +43,12 @@ enum column_kind {
 };
 
 struct column {
-	const char *name;    /* NULL ends a table of columns */
+	const char *name; /* NULL ends a table of columns */
 	enum column_kind kind;
 };
 
 struct listing;
-struct common;   /* options.h */
+struct common; /* options.h */
 
 /* Returns json if -j was given, otherwise the form that suits the descriptor behind `file`. */
 enum listing_form listing_form_for(FILE *file, bool json);
@@ -57,6 +57,8 @@ enum listing_form listing_form_for(FILE *file, bool json);
 struct listing *listing_new(FILE *file, enum listing_form form, const struct column *columns, const char *wanted);
 /* Appends the rows as the array `name` to an open JSON object (json_put.h). listing_finish closes the array. */
 struct listing *listing_new_array(struct buffer *object, const char *name, const struct column *columns);
+/* Appends the rows as JSON objects, separated by commas. It needs no listing_finish. */
+struct listing *listing_new_rows(struct buffer *out, const struct column *columns);
 void listing_free(struct listing *listing);
 
 /* A listing on stdout, in the form and with the columns that the common options ask for. */
@@ -64,7 +66,8 @@ struct listing *listing_open(const struct common *common, const struct column *c
 /* Exits with 64 if -o names a column that does not exist. Call this before asking the network. */
 void listing_check(const struct common *common, const struct column *columns);
 
-bool listing_shows(const struct listing *listing, size_t column);   /* to find it out may be dear */
+bool listing_is_number(enum column_kind kind);
+bool listing_shows(const struct listing *listing, size_t column); /* to find it out may be dear */
 
 /*
  * Set cells of the current row. `column` is an index into the table given to listing_new. Columns of many values take
@@ -73,10 +76,10 @@ bool listing_shows(const struct listing *listing, size_t column);   /* to find i
 void listing_text(struct listing *listing, size_t column, struct bytes text);
 void listing_yes_no(struct listing *listing, size_t column, bool value);
 void listing_number(struct listing *listing, size_t column, uint64_t value);
-void listing_figure(struct listing *listing, size_t column, uint64_t figure);   /* the same, but UINT64_MAX is absent */
+void listing_figure(struct listing *listing, size_t column, uint64_t figure); /* the same, but UINT64_MAX is absent */
 /* Sets a text column, named NAME_str, to a number that a JSON reader may round because it can pass 2^53. */
 void listing_digits(struct listing *listing, size_t column, uint64_t value);
-void listing_real(struct listing *listing, size_t column, double value);   /* up to 3 decimals */
+void listing_real(struct listing *listing, size_t column, double value); /* up to 3 decimals */
 void listing_id(struct listing *listing, size_t column, const struct id *id);
 /* An empty name means that it is not known. */
 void listing_name(struct listing *listing, size_t column, const struct id *id, struct bytes name);

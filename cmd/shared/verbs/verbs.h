@@ -93,7 +93,7 @@ enum verb_action {
 	VERB_IS_REQUEST, VERB_DO_SERVE, VERB_DO_RESOLVE, VERB_DO_RECOVER, VERB_DO_DECLARE_DEAD, VERB_DO_DROP, VERB_DO_STATUS,
 	VERB_DO_MEMBERS, VERB_DO_DUMP, VERB_DO_LOAD, VERB_DO_WATCH, VERB_DO_WAIT, VERB_DO_UPDATE, VERB_DO_TXN, VERB_DO_SUBSET,
 	VERB_DO_TAIL, VERB_DO_WORK, VERB_DO_RETRY, VERB_DO_CREATE, VERB_DO_DESTROY, VERB_DO_SCALE, VERB_DO_ADOPT,
-	VERB_ACTIONS
+	VERB_DO_INFO, VERB_DO_EDIT, VERB_ACTIONS
 };
 
 struct verb {
@@ -129,7 +129,7 @@ const struct verb *verb_list(enum collection_kind kind, size_t n);
 
 #define VERB_OPERANDS_MAX 3
 #define VERB_NO_NEW_KEYS "add cannot generate keys of type bool; use push"
-#define VERB_SPLIT_KEY "a key contains a line break, so the list is incomplete; print it with -0 or -j"
+#define VERB_SPLIT_ENTRY "an entry contains a line break, so the list is incomplete; print it with -0 or -j"
 
 struct verb_call {
 	/* Filled in by the caller; borrowed. */
@@ -171,7 +171,7 @@ bool verb_has_option(const struct verb *verb, const char *option);
 bool verb_is_swap(const struct verb *verb);   /* cas */
 /* Returns whether the verb pushes or adds a job to a pqueue. */
 bool verb_is_push(const struct verb *verb);
-/* Returns the conditions (collections/pqueue_intake.h) of `add` and `load`. `push` may have one more. */
+/* Returns the conditions (collections/pqueue_intake.h) of `add`. `push` and `load` may have one more. */
 unsigned verb_conditions(const struct verb_options *options);
 /* Returns the capabilities (skill.h) that every member needs for this call, beyond those of the previous release. */
 uint64_t verb_capabilities(const struct verb_call *call);
@@ -196,8 +196,8 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output);
 /* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
-/* Returns whether verb_show_entry would print only this key, on more than one line. Such a listing must fail. */
-bool verb_splits_key(const struct verb_call *call, struct bytes key);
+/* Returns whether verb_show_entry would print only one column, on more than one line. Such a listing must fail. */
+bool verb_splits_entry(const struct verb_call *call, const struct bytes part[PARTS]);
 /* Appends a key as `add` prints it. Only call->shape and call->options are used. */
 void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buffer *output);
 /* Appends a number as `len` prints it. Only call->options is used. */

@@ -148,20 +148,24 @@ static unsigned stored_mask(enum collection_kind kind)
 	return mask;
 }
 
-/* A list of keys is the input of commands such as `del -`, which would read such a key as other keys. */
-static bool splits_key(const struct verb_call *call, unsigned mask, struct bytes key)
+/* A list with one column has no escapes, so `load`, `add -` and `del -` would read such an entry as several. */
+static bool splits_entry(const struct verb_call *call, unsigned mask, const struct bytes part[PARTS])
 {
 	struct columns columns = shown_columns(call, mask);
-	enum type type = call->shape->type[PART_KEY];
+	size_t only = columns.one[0];
 
-	return call->options->form == VERB_TEXT && (mask & MASK(PART_KEY)) != 0 && columns.count == 1 && columns.one[0] == PART_KEY &&
-		(type == TYPE_BYTES || type == TYPE_STR) && key.size > 0 &&
-		(memchr(key.data, '\n', key.size) != NULL || key.data[key.size - 1] == '\r');
+	if (call->options->form != VERB_TEXT || columns.count != 1 || only >= PARTS || (mask & MASK(only)) == 0)
+		return false;
+	enum type type = call->shape->type[only];
+	struct bytes text = part[only];
+
+	return (type == TYPE_BYTES || type == TYPE_STR) && text.size > 0 &&
+		(memchr(text.data, '\n', text.size) != NULL || text.data[text.size - 1] == '\r');
 }
 
-bool verb_splits_key(const struct verb_call *call, struct bytes key)
+bool verb_splits_entry(const struct verb_call *call, const struct bytes part[PARTS])
 {
-	return splits_key(call, stored_mask(call->shape->kind), key);
+	return splits_entry(call, stored_mask(call->shape->kind), part);
 }
 
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output)
@@ -231,8 +235,8 @@ static void show_listed(void *self, uint64_t index, const struct bytes part[PART
 	struct shown shown = {.mask = printer->mask, .index = index, .revision = printer->call->pages.revision};
 
 	memcpy(shown.part, part, sizeof shown.part);
-	if (splits_key(printer->call, printer->mask, part[PART_KEY]))
-		snprintf(printer->call->problem, sizeof printer->call->problem, VERB_SPLIT_KEY);
+	if (splits_entry(printer->call, printer->mask, part))
+		snprintf(printer->call->problem, sizeof printer->call->problem, VERB_SPLIT_ENTRY);
 	else
 		show(printer->call, &shown, printer->out);
 }

@@ -24,16 +24,21 @@
  */
 /* clang-format off */
 #define SERVE_AND_REPAIR(more) \
-	{{"create", "STORE", "create a store in the pool", "replicas on lan wan quota" more, \
+	{{"create", "STORE", "create a store in the pool", "@create if-absent", \
 		"Create a store on the daemons of the pool, and wait until it accepts writes."}, .action = VERB_DO_CREATE}, \
+	{{"info", "STORE", "print the size and the settings", "local id columns", \
+		"Print the types, the size and every setting of the store."}, .action = VERB_DO_INFO}, \
+	{{"edit", "STORE", "change settings while the store runs", "@edit id", \
+		"Change the settings that the options name. 'none' removes a limit or a tag.\n" \
+		"A lower limit deletes nothing, but refuses new data."}, .action = VERB_DO_EDIT}, \
 	{{"destroy", "STORE", "delete a placed store on all hosts", "force id", \
 		"Delete a store that create has made. Without --force, it must be empty."}, .action = VERB_DO_DESTROY}, \
 	{{"scale", "STORE --replicas N", "change the number of replicas", "replicas id", \
-		"Give a placed store --replicas N, and wait until it has them."}, .action = VERB_DO_SCALE}, \
+		"Same as edit --replicas N: wait until the placed store has N replicas."}, .action = VERB_DO_SCALE}, \
 	{{"adopt", "STORE", "hand a served store over to the pool", "", \
 		"Make a store that serve lines run a placed one. No data is copied."}, .action = VERB_DO_ADOPT}, \
 	{{"serve", "STORE... | STORE -", "run a replica", \
-		"data in-memory lan expect keep-vote leave reader wan memory-limit quota" more, \
+		"@serve data in-memory expect keep-vote leave reader memory-limit", \
 		"Run a replica of each STORE until a signal arrives. It needs --data DIR\n" \
 		"or --in-memory. With -, also execute the verbs on stdin, one per line."}, .action = VERB_DO_SERVE}, \
 	{{"resolve", "STORE --discard HISTORY", "end a split brain", "discard id", \
@@ -323,7 +328,7 @@ static const struct verb pqueue_verbs[] = {
 		"Remove all entries."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_clear},
 	UPDATE("STORE KEY -- CMD..."),
-	DUMP_AND_LOAD("", " if-absent evict no-evict"),
+	DUMP_AND_LOAD("", " if-absent replace evict no-evict"),
 	WATCH_AND_WAIT_FOR_KEY(" outcomes"),
 	STATUS,
 	{.row.name = NULL},

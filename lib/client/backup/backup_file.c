@@ -12,6 +12,7 @@
 #define FIRST_LINE BACKUP_MAGIC "1\n"
 #define STREAMS_LINE BACKUP_MAGIC "2\n"
 #define HEADER_FIELDS 8
+#define SETTINGS_PREFIX "\x68settings" /* CBOR: a text. No item of a collection or a stream begins with one */
 #define MARK_END 0x40         /* CBOR: the empty byte string */
 #define MARK_ABANDONED 0xf6   /* CBOR: null */
 
@@ -92,8 +93,20 @@ static bool read_content(struct bytes *rest, struct backup_store *store)
 	return rest->size > 0;
 }
 
+/* For an abandoned section. Returns false if it has settings that are invalid for its kind. */
+static bool read_settings(struct backup_store *section)
+{
+	struct bytes rest = section->content, item;
+
+	if (!sequence_next(&rest, &item) || !text_skip(&item, SETTINGS_PREFIX))
+		return true;
+	return store_settings_decode(item, &section->settings) == OK &&
+		store_settings_invalid(&section->settings, backup_kind_name(section->shape.kind)) == 0;
+}
+
 static bool read_sections(struct bytes rest, struct backup *backup)
 {
+	struct backup_store abandoned = {0}; /* the preceding section, if it is one */
 	size_t capacity = 0;
 
 	while (!skip_mark(&rest, MARK_END)) {
@@ -102,8 +115,15 @@ static bool read_sections(struct bytes rest, struct backup *backup)
 
 		if (!sequence_next(&rest, &header) || !read_header(header, &store) || !read_content(&rest, &store))
 			return false;
-		if (skip_mark(&rest, MARK_ABANDONED))
+		if (skip_mark(&rest, MARK_ABANDONED)) {
+			abandoned = store;
+			if (!read_settings(&abandoned))
+				return false;
 			continue;
+		}
+		if (id_equal(&abandoned.id, &store.id) && abandoned.shape.kind == store.shape.kind)
+			store.settings = abandoned.settings;
+		abandoned = (struct backup_store){0};
 		store.hash = id_hash(store.content);
 		if (!skip_mark(&rest, MARK_END) || !skip_prefix(&rest, bytes_of(store.hash.byte, ID_SIZE)) ||
 			backup->count == BACKUP_STORES_MAX)
@@ -240,7 +260,7 @@ void backup_writer_fini(struct backup_writer *writer)
 	buffer_fini(&writer->partial);
 }
 
-void backup_write_header(struct backup_writer *writer, const struct backup_store *store)
+static void begin_section(struct backup_writer *writer, const struct backup_store *store)
 {
 	struct buffer types = {0}, header = {0}, framed = {0};
 	bool has_history = !id_is_zero(&store->history);
@@ -266,6 +286,29 @@ void backup_write_header(struct backup_writer *writer, const struct backup_store
 	buffer_fini(&types);
 	buffer_fini(&header);
 	buffer_fini(&framed);
+}
+
+static void put_settings(struct backup_writer *writer, const struct store_settings *settings)
+{
+	struct buffer item = {0}, framed = {0};
+
+	buffer_append(&item, bytes_of_text(SETTINGS_PREFIX));
+	store_settings_put(&item, settings);
+	sequence_put(&framed, buffer_bytes(&item));
+	put(writer, buffer_bytes(&framed));
+	buffer_fini(&item);
+	buffer_fini(&framed);
+}
+
+/* 0.7 refuses a longer header and an unknown item, but skips an abandoned section. */
+void backup_write_header(struct backup_writer *writer, const struct backup_store *store)
+{
+	if (store->settings.named != 0) {
+		ASSERT(store_settings_invalid(&store->settings, backup_kind_name(store->shape.kind)) == 0);
+		begin_section(writer, store);
+		put_settings(writer, &store->settings);
+	}
+	begin_section(writer, store);
 }
 
 enum error backup_write_content(struct backup_writer *writer, struct bytes part)

@@ -4,6 +4,8 @@
  *      file      "mosaik backup 1\n"  section ...  0x40  BLAKE3 of everything before it
  *      section   header  content  0x40  BLAKE3 of the content
  *                header  content  0xf6                           abandoned: readers skip it
+ *                header  settings  0xf6                          the settings of the next section, which 0.7 skips
+ *      settings  one item: the text "settings", then consensus/state/store_settings.h
  *      header    a CBOR byte string that holds [kind, name, types, capacity, version, saved_at, id, key, history];
  *                `history` may be absent
  *      content   the output of `items` (state/state.h): CBOR byte strings, none of them empty
@@ -17,12 +19,14 @@
 #define BACKUP_BACKUP_FILE_H
 
 #include "client/backup/backup_kind.h"
+#include "consensus/state/store_settings.h"
 
 #define BACKUP_NAME_MAX 255      /* bytes of a store's name */
 #define BACKUP_STORES_MAX 65536
 
 struct backup_store {
-	struct collection_shape shape;
+	struct collection_shape shape; /* with the founding capacity */
+	struct store_settings settings; /* when it was saved; none is named in a backup of 0.7 */
 	char name[BACKUP_NAME_MAX + 1];
 	uint64_t version;       /* of the store when it was read */
 	uint64_t saved_at;      /* msec since 1970, by the clock of the client */

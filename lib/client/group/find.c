@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "mesh/discovery/group_name.h"
+#include "mesh/discovery/pool_note.h"
 #include "core/base/memory.h"
 #include "core/base/near.h"
 #include "core/wire/level.h"
@@ -20,6 +21,7 @@ struct find_search {
 	const struct find_query *query;
 	struct find_result *result;
 	struct near near;
+	const char *destroyed;        /* the note of the nearest node; NULL: it has none */
 	struct id_table by_id;        /* struct found_group, owned */
 	struct found_group **group;   /* the same, in the order of the catalog */
 	size_t count, capacity;
@@ -101,6 +103,8 @@ static void consider(struct find_search *search, const struct card *card, const 
 		note_similar(search, listed ? listed : "");
 		return;
 	}
+	if (pool_note_names_destroyed(search->destroyed, id))
+		return;
 	if ((query->types || query->id) && !is_wanted(query, id, types)) {
 		search->result->has_other = true;
 		snprintf(search->result->other_types, sizeof search->result->other_types, "%s", types);
@@ -162,6 +166,7 @@ void find_member(const struct catalog *catalog, const struct find_query *query, 
 	const struct catalog_peer *nearest = catalog_find(catalog, query->nearest);
 
 	*out = (struct find_result){.outcome = FIND_NONE};
+	search.destroyed = nearest ? pool_note_destroyed(&nearest->entry->card) : NULL;
 	if (nearest) /* usually the best, which spares the others the check for this host */
 		consider_peer(&search, &nearest->entry->card);
 	CATALOG_EACH (one, catalog)

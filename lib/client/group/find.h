@@ -3,6 +3,9 @@
  *
  * Several groups may have one name and differ in types, capacity, key, timing (--lan) or state machine (--sm-id). If two of
  * them match, the result is ambiguous: the caller must probe which one has a leader, or the user must choose.
+ *
+ * A store that the nearest node announces as destroyed counts as unlisted. Any node can publish such a note, so those of the
+ * others do not count; the daemons act on them (stores/pool/pool_gossip.h).
  */
 #ifndef CLIENT_FIND_H
 #define CLIENT_FIND_H

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "client/group/group_client_internal.h"
+#include "mesh/discovery/pool_note.h"
 #include "node/node_refusal.h"
 
 /* All times are in msec. */
@@ -332,6 +333,12 @@ static void on_refused(struct group_client *client, msec now)
 		client->fetch->ask_at = msec_min(now + SEARCH_INTERVAL_SLOW, until);
 }
 
+bool group_client_is_superseded(const struct group_client *client)
+{
+	return client->connections > 0 && client->found.group.members == 0 && client->found.has_other &&
+		!client->options.query.id && pool_note_is_destroyed(node_catalog(client->node), &client->last_group);
+}
+
 static void on_all_tried(struct group_client *client, msec now)
 {
 	bool is_unlisted = client->found.group.members == 0;
@@ -343,7 +350,9 @@ static void on_all_tried(struct group_client *client, msec now)
 	id_table_fini(&client->tried);
 	if (client->is_turned_away)
 		catalog_fetch_widen(client->fetch, now);
-	if (client->is_refused && client->refusal.is_of_client) {
+	if (group_client_is_superseded(client)) {
+		fail(client, GROUP_CLIENT_NO_MEMBER);
+	} else if (client->is_refused && client->refusal.is_of_client) {
 		on_refused(client, now);
 	} else if (client->is_key_wrong) {
 		on_wrong_key(client, now);

@@ -273,6 +273,8 @@ struct group_call *group_client_done_call(const struct group_client *client);   
 struct client_fact group_client_end_call(struct group_client *client, struct group_call *call);
 /* Whether a read is in flight at a member that reports no leader. */
 bool group_client_is_leaderless(const struct group_client *client);
+/* Whether the pool has destroyed the group, and its successor has other types. Even a persistent client fails then. */
+bool group_client_is_superseded(const struct group_client *client);
 
 /*
  * cmd/shared/client/remote.h documents these six.

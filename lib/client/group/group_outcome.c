@@ -12,6 +12,8 @@ static enum outcome_cause cause_of_search(const struct group_client *client)
 		return CAUSE_NO_PEER;
 	if (found->outcome == FIND_AMBIGUOUS)
 		return CAUSE_AMBIGUOUS;
+	if (group_client_is_superseded(client))
+		return CAUSE_SUPERSEDED;
 	if (found->has_other && found->group.members == 0)
 		return CAUSE_OTHER_GROUP;
 	if (found->group.members > 0 && (client->is_redirected || (wants_history && client->failure == OK)))

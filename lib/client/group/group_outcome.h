@@ -15,6 +15,7 @@ enum outcome_cause {
 	CAUSE_NO_PEER, /* no node has sent its catalog */
 	CAUSE_UNLISTED,
 	CAUSE_OTHER_GROUP, /* only a group of this name with other types or another id is listed */
+	CAUSE_SUPERSEDED, /* the same, and the pool has destroyed the group that the client was using */
 	CAUSE_AMBIGUOUS,
 	CAUSE_OTHER_HISTORY, /* no member of the wanted or the serving history has answered */
 	CAUSE_TURNED_AWAY, /* a member without a leader or a disk has sent the client to the others */

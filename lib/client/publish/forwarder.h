@@ -52,7 +52,7 @@ enum forwarder_fault {
 /* The input to which the last queued record belongs. */
 struct forwarded_input {
 	struct id publisher;
-	enum record_form form; /* raw or whole, which the stream is told; otherwise unknown */
+	enum record_form form; /* raw or whole, which is declared to the stream; otherwise unknown */
 	uint64_t end; /* the number after that record */
 	bool is_complete; /* RECORD_FORM_END was declared */
 };

@@ -33,6 +33,7 @@ enum publisher_cause {
 	PUBLISHER_NO_CONSUMER,
 	PUBLISHER_BAD_INPUT,
 	PUBLISHER_IO_ERROR,
+	PUBLISHER_NO_INPUT, /* the stream that it collects was destroyed */
 	PUBLISHER_REFUSED /* by the network */
 };
 
@@ -52,12 +53,13 @@ enum publisher_fed {
 enum input_extent { EXTENT_OPEN, EXTENT_PIPE_END, EXTENT_FILE_END };
 
 /* What a signal makes of an input. PUBLISHER_FED_SOME: the current record may still be completed. The same signal may have
- * ended the writer of a pipe, so only the end of a file completes a byte stream. */
+ * ended the writer of a pipe, so only the end of a file completes the input. */
 static inline enum publisher_fed publisher_judge_stop(enum record_form form, enum input_extent extent)
 {
-	if (form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE)
-		return extent == EXTENT_FILE_END ? PUBLISHER_FED_ALL : PUBLISHER_FED_CUT;
-	return extent == EXTENT_OPEN ? PUBLISHER_FED_SOME : PUBLISHER_FED_ALL;
+	if (extent == EXTENT_FILE_END)
+		return PUBLISHER_FED_ALL;
+	return extent == EXTENT_PIPE_END || form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE ? PUBLISHER_FED_CUT
+												 : PUBLISHER_FED_SOME;
 }
 
 enum publisher_event {

@@ -169,6 +169,7 @@ void overview_fini(struct overview *overview)
 		id_table_fini(&((struct overview_stream *)overview->streams.slot[i].value)->nodes);
 	id_table_free_all(&overview->streams);
 	id_table_free_all(&overview->absent);
+	id_table_free_all(&overview->records);
 	backlogs_fini(&overview->backlogs);
 	policy_census_fini(&overview->census);
 	id_table_fini(&overview->stores);
@@ -208,6 +209,8 @@ void overview_add_node(struct overview *overview, const struct card *card)
 	if (card->address_count > 0)
 		node->address = card->address[0];
 	node->incoming = pool_note_incoming(card);
+	for (enum pool_remark remark = 0; remark < POOL_REMARKS && node->is_daemon; remark++)
+		(void)pool_remark_read(card, remark, &node->remark[remark]);
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
 	id_table_put(&overview->nodes, &card->peer, node);
 	for (size_t i = 0; i < card->streams.count; i++)
@@ -218,6 +221,8 @@ void overview_add_node(struct overview *overview, const struct card *card)
 
 		if (name && !store->listed)
 			store->listed = memory_copy_text(name);
+		if (store->generation == 0)
+			store->generation = known_origin_of(card, &store->id).generation;
 		store->listed_replicas++;
 		(void)replica_of(overview, node, &store->id);
 	}

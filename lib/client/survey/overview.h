@@ -3,6 +3,7 @@
  *
  *      overview_reset          lists the nodes and stores of the catalog
  *      overview_add_report     for each report of a survey
+ *      overview_add_record     optional: for each record of the pool's registry
  *      overview_judge          optional, once; fills in the summary of each store, and the problems
  */
 #ifndef CLIENT_OVERVIEW_H
@@ -14,8 +15,10 @@
 #include "client/survey/policy_census.h"
 #include "client/survey/survey.h"
 #include "mesh/discovery/group_name.h"
+#include "mesh/discovery/pool_remark.h"
 #include "consensus/member/group_gate.h"
 #include "node/known_stores.h"
+#include "stores/pool/pool_record.h"
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
 #define OVERVIEW_PARTS \
@@ -30,6 +33,7 @@ struct overview_node {
 	uint64_t skills; /* skill.h */
 	uint64_t start; /* of the version of its card */
 	uint64_t incoming; /* replicas that the pool is moving to it */
+	struct pool_remark_note remark[POOL_REMARKS]; /* a count of 0: none */
 	enum report_fate fate; /* FATE_LEFT: it has stopped since the catalog was fetched */
 	enum survey_answer answer;
 	struct fault **fault;
@@ -63,6 +67,9 @@ struct overview_store {
 	char *listed;                /* see group_name.h; NULL: not published */
 	struct id_table replicas;    /* struct overview_replica, by peer */
 	size_t listed_replicas; /* those whose card lists the store */
+	uint64_t generation; /* of a placed store; otherwise 0 */
+	const struct pool_record *record; /* in overview.records; NULL: none */
+	bool is_buried; /* set by the owner: the registry has its tombstone */
 	/* The summary. */
 	const struct overview_store *namesakes, *next_namesake; /* a list of the stores of this kind and name, by id */
 	const struct overview_replica *source;   /* has the most authoritative report; NULL: no replica has answered */
@@ -108,6 +115,8 @@ struct overview {      /* zero-initialised: empty */
 	struct id_table stores;      /* struct overview_store, including the lock group */
 	struct id_table streams;     /* struct overview_stream */
 	struct id_table absent;      /* struct overview_absent; overview_judge adds dead voters */
+	struct id_table records; /* struct pool_record, by group id */
+	msec began_at; /* wall clock; set by the owner that adds records: before it fetched the catalog */
 	struct backlogs backlogs; /* overview_judge sums them, and adds the queues and the streams without a report */
 	struct policy_census census; /* of the nodes; the owner may add its own policies */
 	const char *isolation;       /* set by the owner if the catalog covers only one host: the cause; borrowed */
@@ -130,6 +139,11 @@ void overview_add_node(struct overview *overview, const struct card *card);
 void overview_add_item(struct overview *overview, const struct id *peer, const struct report_item *item);
 void overview_add_absent(struct id_table *table, const struct report_absent *item);
 void overview_end_report(struct overview *overview, const struct id *peer, bool is_complete);
+
+/* After all reports. The record is copied. */
+void overview_add_record(struct overview *overview, const struct id *group, const struct pool_record *record);
+/* After all records: the generation whose tombstone would explain why the store has no record, or 0. */
+uint64_t overview_unrecorded_generation(const struct overview_store *store);
 
 /* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
 void overview_judge(struct overview *overview, char *const *required, size_t count);

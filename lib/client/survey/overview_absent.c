@@ -15,12 +15,17 @@
 #define DISMISS "if it is gone for good, run 'mosaik node dismiss NAME'"
 
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED, "start it again, or " DISMISS};
+static const struct problem_kind vanished_store = {"absent", OVERVIEW_UNAVAILABLE, "start it again, or " DISMISS};
+static const struct problem_kind no_server = {"no-server", OVERVIEW_UNAVAILABLE,
+	"start the daemons, or if they run, name one with -p"};
 static const struct problem_kind vanished_producer = {"absent", OVERVIEW_DEGRADED,
 	"start it with its former data directory, or if that is gone, run 'mosaik node dismiss STREAM'"};
 static const struct problem_kind vanished_from_memory = {"absent", OVERVIEW_HEALTHY, "its content is lost; " DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
 	"start one of its former replicas; or restore a backup if it needs one, and then run 'mosaik node dismiss NAME'"};
 static const struct problem_kind failed = {"absent", OVERVIEW_DEGRADED,
+	"read its log, check its disk and start it again, or " DISMISS};
+static const struct problem_kind failed_store = {"absent", OVERVIEW_UNAVAILABLE,
 	"read its log, check its disk and start it again, or " DISMISS};
 static const struct problem_kind rolled_back = {"replaced", OVERVIEW_DEGRADED,
 	"start it with its newest data, or accept the loss with 'mosaik node dismiss NAME'"};
@@ -111,11 +116,18 @@ void overview_add_dead_voter(struct overview *overview, const struct overview_vo
 	id_table_put(&overview->absent, &voter->peer, absent);
 }
 
+static const struct problem_kind *kind_of(const struct overview_absent *absent)
+{
+	if (absent->cause == ABSENCE_FAILURE)
+		return absent->kind == KNOWN_STORE ? &failed_store : &failed;
+	if (absent->fate == FATE_LEFT)
+		return &stopped;
+	return !absent->is_durable ? &vanished_from_memory : absent->kind == KNOWN_STORE ? &vanished_store : &vanished;
+}
+
 static void judge(struct overview *overview, const struct id *id, const struct overview_absent *absent)
 {
-	const struct problem_kind *kind = absent->fate == FATE_LEFT ? &stopped
-		: absent->is_durable                                ? &vanished
-								    : &vanished_from_memory;
+	const struct problem_kind *kind = kind_of(absent);
 	const char *event = absent->fate == FATE_LEFT ? "was stopped" : "has vanished";
 	struct group_name name = overview_absent_name(absent);
 	char who[OVERVIEW_LABEL_SIZE], operand[ENTRY_NAME_MAX + 1];
@@ -125,10 +137,8 @@ static void judge(struct overview *overview, const struct id *id, const struct o
 		id_format_short(id, operand);
 	overview->operand = operand;
 	overview_node_label(&absent->peer, absent->host, who);
-	if (absent->cause == ABSENCE_FAILURE) {
-		kind = &failed;
+	if (absent->cause == ABSENCE_FAILURE)
 		event = "has ended with a storage error";
-	}
 	if (absent->fate == FATE_REPLACED && absent->kind == KNOWN_PRODUCER)
 		overview_add_problem(overview, &replaced_spool,
 			"the producer of stream '%s' on %s may have lost records: it has returned with a new spool",
@@ -152,6 +162,33 @@ static void judge(struct overview *overview, const struct id *id, const struct o
 			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data,
 			absent->host[0] ? " on " : "", absent->host, event);
 	overview->operand = NULL;
+}
+
+/* Producers and consumers need no server. So their network is complete, unless one of them has seen a daemon. */
+void overview_judge_servers(struct overview *overview, struct id_table *explained)
+{
+	const struct overview_absent *last = NULL;
+	char who[OVERVIEW_LABEL_SIZE];
+	size_t producers = 0;
+
+	TABLE_EACH (const struct overview_node, node, &overview->nodes) {
+		if (overview_is_server(node))
+			return;
+		producers += node->is_producer;
+	}
+	TABLE_EACH (const struct overview_absent, absent, &overview->absent) {
+		if (absent->kind != KNOWN_DAEMON || absent->fate != FATE_VANISHED)
+			continue;
+		last = absent;
+		id_table_put(explained, &absent->peer, overview);
+	}
+	if (overview->isolation)
+		return;
+	if (last)
+		overview_add_problem(overview, &no_server, "no daemon or replica is running; the last daemon was %s",
+			overview_node_label(&last->peer, last->host, who));
+	else if (producers == 0)
+		overview_add_problem(overview, &no_server, "no daemon, replica or producer is running");
 }
 
 void overview_judge_absent(struct overview *overview, const struct id_table *explained)

@@ -18,7 +18,8 @@
 
 static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " ROW_DISMISS};
 static const struct problem_kind lost_replicated = {"lost", OVERVIEW_DEGRADED,
-	"start its consumers or raise the retention, and then run " STREAM_DISMISS};
+	"start its consumers, or raise the retention, at most with 'mosaik stream edit STREAM --keep all'; "
+	"then run " STREAM_DISMISS};
 static const struct problem_kind lost_jobs = {"lost", OVERVIEW_DEGRADED,
 	"its capacity has evicted them; add workers, and then run 'mosaik pqueue dismiss STORE'"};
 static const struct problem_kind forgotten = {"lost", OVERVIEW_DEGRADED,
@@ -67,8 +68,10 @@ static const struct {
 	const char *text; /* is followed by the row's detail */
 } stalls[STALL_KINDS] = {
 	[STALL_OTHER] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "is refused by the stream"},
-	[STALL_NO_STREAM] = {{"stalled", OVERVIEW_DEGRADED, "check the name, and start the stream's replicas"},
-		"finds no replicated stream of that name"},
+	[STALL_NO_STREAM] =
+		{{"stalled", OVERVIEW_DEGRADED,
+			 "check the name; start the stream's hosts, or if it is new, run 'mosaik stream create STREAM'"},
+			"finds no replicated stream of that name"},
 	[STALL_NO_LEADER] = {{"stalled", OVERVIEW_DEGRADED, "check the stream's quorum, and the path to its replicas"},
 		"reaches no leader"},
 	[STALL_REPLACED] = {{"stalled", OVERVIEW_DEGRADED, "restore the backup, or run 'mosaik stream release STREAM'"},

@@ -20,7 +20,8 @@
 #define RECOVERY(section) "see '" section "' in mosaik-recovery(7)"
 #define UPGRADE(section) "see '" section "' in mosaik-upgrade(7)"
 
-static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE, "check the name, and start its replicas"};
+static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE,
+	"check the name with 'mosaik catalog stores'; start its hosts, or if it is new, create it"};
 static const struct problem_kind no_answer = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the hosts of its replicas"};
 static const struct problem_kind unborn = {"no-quorum", OVERVIEW_UNAVAILABLE, "start as many replicas as --expect requires"};
 static const struct problem_kind unborn_unexpected = {"no-quorum", OVERVIEW_UNAVAILABLE,
@@ -40,13 +41,16 @@ static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAI
 	"free some space on its voters, or repair their disks"};
 static const struct problem_kind no_quorum_stalled = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the disks of its voters"};
 static const struct problem_kind stream_full = {"disk-full", OVERVIEW_UNAVAILABLE,
-	"free some space on its voters, or delete records with 'mosaik stream keep' or 'trim'"};
+	"free some space on its voters, or lower its retention if its fault names a command for that"};
 static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its replicas are running but may not reach each other, so check the network between them"};
 static const struct problem_kind no_quorum_alone = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its only voter may be starting, so try again, or read its log"};
 static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its other voters are running without it, so read their logs, or if it was deleted, " OPERATIONS("Delete a store")};
+static const struct problem_kind no_quorum_unopened = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"its other hosts are running without it, so read their logs, or if their copies are lost, " RECOVERY(
+		"Recover from quorum loss")};
 static const struct problem_kind no_quorum_tickets = {"no-quorum", OVERVIEW_UNAVAILABLE, "renew the tickets of its replicas"};
 static const struct problem_kind no_ticket = {"voter-down", OVERVIEW_DEGRADED, "give that node a valid ticket"};
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, RECOVERY("Resolve a split brain")};
@@ -54,6 +58,9 @@ static const struct problem_kind unprotected = {"unprotected", OVERVIEW_DEGRADED
 	"stop that replica, drop its data, and give it the --require-ticket rules of the others"};
 static const struct problem_kind stream_namesake = {"fault", OVERVIEW_DEGRADED,
 	"clients choose a stream by its name, so give all replicas the same --lan and --require-ticket rules"};
+static const struct problem_kind placed_namesake = {"fault", OVERVIEW_DEGRADED,
+	"find their ids with 'mosaik catalog stores', save the records of a placed one, and delete it with "
+	"'mosaik stream destroy STREAM --id PREFIX --force'"};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
 static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
 	"read the log of its leader, and restart the standbys one at a time"};
@@ -84,6 +91,8 @@ static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check t
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind duplicate = {"fault", OVERVIEW_DEGRADED,
 	"choose the copy that stays; " RECOVERY("Resolve a duplicate identity")};
+static const struct problem_kind archive = {"fault", OVERVIEW_DEGRADED,
+	"save the writes that you need from it, and then move it out of that directory; " RECOVERY("Archives")};
 static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
 	"check its stores with their 'status' subcommand"};
 static const struct problem_kind no_majority = {"no-majority", OVERVIEW_DEGRADED,
@@ -170,12 +179,15 @@ static struct impaired *impair(struct judgement *judgement, const struct overvie
 {
 	struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
 	const struct overview_node *listed = id_table_get(&judgement->overview->nodes, &node->peer);
+	const struct overview_absent *absent = id_table_get(&judgement->overview->absent, &node->peer);
 
 	if (!impaired) {
 		impaired = memory_new(sizeof *impaired);
 		*impaired = (struct impaired){.node = *node, .first = store};
 		if (listed && !node->host[0])
 			memcpy(impaired->node.host, listed->host, sizeof listed->host);
+		else if (absent && !node->host[0])
+			memcpy(impaired->node.host, absent->host, sizeof absent->host);
 		id_table_put(&judgement->impaired, &node->peer, impaired);
 	}
 	if (overview_is_lock_group(impaired->first) ||
@@ -305,7 +317,9 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 		return &no_quorum_split;
 	if (has_emptied_quorum(store))
 		return &no_quorum_emptied;
-	return running >= quorum ? &no_quorum_unserved : &no_quorum;
+	if (running < quorum)
+		return &no_quorum;
+	return store->generation != 0 ? &no_quorum_unopened : &no_quorum_unserved;
 }
 
 static void link_namesakes(struct overview *overview)
@@ -388,6 +402,8 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 		overview_add_problem(overview, &no_answer, "no replica of %s answers", label);
 	else if (status->voters == 0 && is_locks)
 		overview_add_problem(overview, &no_lock_quorum, "%s has no voters yet", label);
+	else if (status->voters == 0 && store->record)
+		overview_judge_empty(overview, store);
 	else if (status->voters == 0)
 		judge_unborn(overview, store, label);
 	else if (status->health.level == HEALTH_DOWN)
@@ -406,31 +422,51 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 		overview_add_problem(overview, &split, "%s has more than one history", label);
 }
 
+static void add_shortage(struct overview *overview, const struct overview_store *store, const struct problem_kind *kind,
+	const char *text)
+{
+	if (store->generation != 0)
+		overview_add_shortage(overview, store, *kind, text);
+	else
+		overview_add_finding(overview, kind, text);
+}
+
 /* The number of voters is odd, so a store can have all its replicas and still survive fewer crashes than was planned. */
 static void judge_size(struct overview *overview, const struct overview_store *store)
 {
 	unsigned voters = store->status.voters;
-	char label[LABEL_SIZE];
+	char label[LABEL_SIZE], text[OVERVIEW_TEXT_SIZE];
 
-	if (voters > 0 && voters < u64_min(store->expect, VOTERS_CAP) && !overview_is_lock_group(store))
-		overview_add_problem(overview, &below_expect, "%s has %u voter%s, but --expect is %llu",
-			store_label(store, label), voters, voters == 1 ? "" : "s", (unsigned long long)store->expect);
+	if (voters == 0 || voters >= u64_min(store->expect, VOTERS_CAP) || overview_is_lock_group(store))
+		return;
+	snprintf(text, sizeof text, "%s has %u voter%s, but %s is %llu", store_label(store, label), voters,
+		voters == 1 ? "" : "s", store->generation != 0 ? "--replicas" : "--expect", (unsigned long long)store->expect);
+	/* The pool has found the hosts, but their copies do not protect the store until they vote. */
+	if (store->generation != 0 && store->status.health.level == HEALTH_GOOD && !overview_is_in_transition(overview, store))
+		overview_add_finding(overview, &changing, text);
+	else
+		add_shortage(overview, store, &below_expect, text);
 }
 
 static void judge_missing_replicas(struct overview *overview)
 {
 	const struct overview_store *first = NULL;
-	char label[LABEL_SIZE], more[64] = "";
+	char label[LABEL_SIZE], text[OVERVIEW_TEXT_SIZE], more[64] = "";
 	size_t stores = 0;
 
-	TABLE_EACH (const struct overview_store, store, &overview->stores)
-		if (store->missing > 0 && stores++ == 0)
+	TABLE_EACH (const struct overview_store, store, &overview->stores) {
+		if (store->missing == 0 || overview_is_in_transition(overview, store))
+			continue;
+		if (stores++ == 0 || (store->generation != 0 && first->generation == 0))
 			first = store;
+	}
+	if (!first)
+		return;
 	if (stores > 1)
 		snprintf(more, sizeof more, ", and %zu stores lack replicas in total", stores);
-	if (first)
-		overview_add_problem(overview, &few_replicas, "%s has %llu of %llu replicas up%s", store_label(first, label),
-			(unsigned long long)(first->expect - first->missing), (unsigned long long)first->expect, more);
+	snprintf(text, sizeof text, "%s has %llu of %llu replicas up%s", store_label(first, label),
+		(unsigned long long)(first->expect - first->missing), (unsigned long long)first->expect, more);
+	add_shortage(overview, first, &few_replicas, text);
 }
 
 static void judge_namesakes(struct overview *overview, const struct overview_store *store)
@@ -477,16 +513,22 @@ static void judge_stream_names(struct overview *overview)
 	for (size_t i = 0; i < overview->stores.count; i++) {
 		const struct overview_store *store = overview->stores.slot[i].value;
 
-		if (!store->source || !is_stream(store))
+		if (!store->source || !is_stream(store) || overview_is_in_transition(overview, store))
 			continue;
+		overview->operand = (const char *)overview_store_name(store).name.data;
 		for (const struct overview_store *other = store->namesakes; other != store; other = other->next_namesake) {
-			if (other->source && store->status.voters > 0 && other->status.voters > 0)
-				overview_add_problem(overview, &stream_namesake, "%s exists twice, on %s and on %s",
+			const struct problem_kind *kind = store->generation != 0 || other->generation != 0 ? &placed_namesake
+													   : &stream_namesake;
+
+			if (other->source && store->status.voters > 0 && other->status.voters > 0 &&
+				!overview_is_in_transition(overview, other))
+				overview_add_problem(overview, kind, "%s exists twice, on %s and on %s",
 					store_label(store, label),
 					overview_node_label(&store->source->node->peer, store->source->node->host, who),
 					overview_node_label(&other->source->node->peer, other->source->node->host, whom));
 		}
 	}
+	overview->operand = NULL;
 }
 
 static size_t replicas_with(const struct overview_store *store, const struct id *key_digest)
@@ -587,10 +629,15 @@ static bool is_named(const struct id *store, const char *listed, const char *tex
 	return listed && bytes_equal(wanted.name, name.name) && (!strchr(text, ' ') || bytes_equal(wanted.kind, name.kind));
 }
 
+static bool is_usable_or_reported(const struct overview *overview, const struct overview_store *store)
+{
+	return !overview_is_in_transition(overview, store) || (store->source && store->status.health.level != HEALTH_DOWN);
+}
+
 static void require_store(struct overview *overview, const char *name, struct id_table *explained)
 {
 	TABLE_EACH (const struct overview_store, store, &overview->stores)
-		if (is_named(&store->id, store->listed, name))
+		if (is_named(&store->id, store->listed, name) && is_usable_or_reported(overview, store))
 			return;
 	overview_add_problem(overview, &missing, "no node serves '%s'",
 		card_is_name(bytes_of_text(name)) ? name : "(an invalid name)");
@@ -648,6 +695,8 @@ static const struct problem_kind *kind_of_fault(enum fault_code code)
 {
 	if (code == FAULT_DISK_STALLED)
 		return &disk_stalled;
+	if (code == FAULT_ARCHIVE)
+		return &archive;
 	return code == FAULT_DUPLICATE ? &duplicate : code == FAULT_TICKET_FILE ? &ticket_file : &fault;
 }
 
@@ -702,11 +751,14 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	overview->locks = OVERVIEW_UNKNOWN;
 	link_namesakes(overview);
 	judge_isolation(overview);
-	for (size_t i = 0; i < count; i++)
-		require_store(overview, required[i], &explained);
+	overview_judge_servers(overview, &explained);
 	for (size_t i = 0; i < overview->stores.count; i++)
 		overview_summarise(overview->stores.slot[i].value);
+	for (size_t i = 0; i < count; i++)
+		require_store(overview, required[i], &explained);
 	TABLE_EACH (const struct overview_store, store, &overview->stores) {
+		if (overview_is_in_transition(overview, store))
+			continue;
 		judge_store(&judgement, store);
 		judge_size(overview, store);
 		if (overview_is_lock_group(store) && store->status.online)
@@ -723,11 +775,13 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		judge_node(&judgement, overview->nodes.slot[i].value);
 	judge_missing_replicas(overview);
+	overview_judge_placed(overview, &explained);
 	overview_judge_absent(overview, &explained);
 	overview_judge_backlogs(overview);
 	judge_stream_names(overview);
 	judge_upgrade(overview);
 	judge_moves(overview);
+	overview_judge_pool(overview);
 	judge_keys(overview);
 	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);

@@ -105,12 +105,27 @@ static size_t replicas_in(const struct overview_store *store, const struct id *l
 	return count;
 }
 
-bool overview_is_own_voter(const struct overview_replica *replica)
+static bool lists_voter(const struct overview_replica *replica, const struct id *peer)
 {
 	for (size_t i = 0; i < replica->voters; i++)
-		if (id_equal(&replica->voter[i].peer, &replica->node->peer))
+		if (id_equal(&replica->voter[i].peer, peer))
 			return true;
 	return false;
+}
+
+bool overview_is_own_voter(const struct overview_replica *replica)
+{
+	return lists_voter(replica, &replica->node->peer);
+}
+
+/* Whether `other` has a longer log, in which `replica` has lost its vote. */
+static bool was_replaced(const struct overview_replica *replica, const struct overview_replica *other)
+{
+	const struct group_status *its = &other->report.status;
+
+	return other->voters > 0 && other->voters >= its->voters && id_equal(&its->lineage, &replica->report.status.lineage) &&
+		its->log_last > replica->report.status.log_last && overview_is_own_voter(replica) &&
+		!lists_voter(other, &replica->node->peer);
 }
 
 /* A replica that was away may count as voters those that have passed their votes on. Such a set cannot elect a leader. */
@@ -121,6 +136,8 @@ static bool has_outdated_voters(const struct overview_store *store, const struct
 	for (size_t i = 0; i < replica->voters; i++) {
 		const struct overview_replica *voter = id_table_get(&store->replicas, &replica->voter[i].peer);
 
+		if (voter && was_replaced(replica, voter))
+			return true;
 		if (!voter || voter->voters == 0 || overview_is_own_voter(voter) ||
 			!id_equal(&voter->report.status.lineage, &replica->report.status.lineage))
 			continue;

@@ -10,6 +10,7 @@
 #include "core/wire/cbor.h"
 #include "consensus/member/group_gate.h"
 #include "core/wire/level.h"
+#include "core/wire/placed_id.h"
 
 #include <string.h>
 
@@ -41,7 +42,7 @@ struct id group_id_of(const struct group_terms *terms, const struct state *state
 		cbor_put_uint(&text, terms->generation);
 	id = id_keyed(&terms->key, buffer_bytes(&text));
 	if (terms->generation != 0)
-		bytes_put_be64(id.byte, terms->generation);
+		placed_id_set_generation(&id, terms->generation);
 	buffer_fini(&text);
 	buffer_fini(&signature);
 	return id;
@@ -80,6 +81,7 @@ static struct group *group_alone(const struct group_options *options, msec now)
 	struct group *group = memory_new(sizeof *group);
 
 	group->options = *options;
+	group->observes = options->preference == PREFER_OBSERVER ? OBSERVES_TO_READ : OBSERVES_TO_LEAVE;
 	group->now = now;
 	group->self = (struct member){options->peer, options->incarnation};
 	group->id = group_id_of(&options->terms, &options->state);
@@ -195,7 +197,7 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 	fact->ticket = ticket;
 	fact->reason = objection;
 	if (only_reads)
-		fact->reason = ERROR_NOT_ALLOWED;
+		fact->reason = group->observes == OBSERVES_TO_READ ? ERROR_NOT_ALLOWED : ERROR_NOT_LEADER;
 	else if (!known)
 		fact->reason = ERROR_OLDER_MEMBER;
 	else if (command.size > GROUP_COMMAND_MAX)

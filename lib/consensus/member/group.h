@@ -51,12 +51,14 @@ struct group_options {
 	uint8_t expect;                  /* eligible members that must be seen before a group is born; 0: 1 */
 	bool join_only;                  /* never begins a group */
 	uint64_t adoption;               /* the generation under which the pool has adopted a served store; 0: none */
+	const struct store_settings *own_settings;   /* borrowed; see group_settings.h; NULL: the defaults */
 	bool durable;                    /* false: there are no PERSIST effects, and everything counts as durable at once */
 	bool tell_applied;               /* GROUP_APPLIED for every command */
 	bool tell_changes;               /* GROUP_CHANGED for every change */
 	/*
 	 * Commands of observers are refused with ERROR_NOT_ALLOWED: our own if we are one, and, if we lead,
-	 * those that other observers send anyway.
+	 * those that other observers send anyway. A member that became an observer to hand over its vote refuses
+	 * them like one that has left, so that its clients fail over.
 	 */
 	bool observers_read;
 	bool always_merges;              /* of two histories the weaker one gives way, whatever it holds, and is not archived */
@@ -264,6 +266,8 @@ enum group_fact_kind {
 	GROUP_EXCLUDED,          /* peer: it runs a version that cannot apply our log, and takes no part until it is upgraded */
 	GROUP_REPEATED,          /* external groups: ticket, position: a client has resent this applied command; call group_answer */
 	GROUP_GATE_OPENED,       /* see group_gate.h */
+	GROUP_MESSAGE,           /* peer, bytes: see group_role.h */
+	GROUP_SETTINGS,          /* an entry has changed them; see group_settings.h */
 	GROUP_LEFT,
 	GROUP_HALTED             /* reason: of the storage, ERROR_STALE (reopen the store) or ERROR_NO_CAPACITY; it is final */
 };

@@ -71,7 +71,7 @@ bool group_annex_next_peer(const struct group *group, size_t *cursor, struct mem
 void group_annex_transfer(struct group *group, msec now, const struct id *to); /* hands leadership to this voter */
 /*
  * A member that needs a snapshot cannot compare its log with the leader's. It accepts one only after the owner has compared
- * the annexes, because a snapshot does not replace the annex. If they differ, the member forks (group_fork.h).
+ * the annexes, because a snapshot does not replace the annex. If they differ, the member forks (group_fork.c).
  */
 void group_annex_compared(struct group *group, msec now, bool agrees);
 

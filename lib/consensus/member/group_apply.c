@@ -108,6 +108,8 @@ static bool after_entry(struct group *group, const struct log_entry *entry, cons
 	}
 	if (life != group->life || group->ending.is_archiving)
 		return false;
+	if (group->replica.settings.index == entry->head.index)
+		group_tell(group, GROUP_SETTINGS);
 	if (applied->was_frozen_now)
 		group_meeting_soon(group);
 	if (applied->was_frozen_now && !group->replica.frozen)

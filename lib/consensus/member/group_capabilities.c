@@ -87,16 +87,9 @@ bool group_excludes(const struct group *group, const struct id *peer)
 	return (group->required & ~recorded(group, peer, UINT64_MAX)) != 0;
 }
 
-static uint64_t command_needs(const struct group *group, struct bytes command)
-{
-	const struct state *state = &group->replica.state;
-
-	return state->ops->needs != NULL ? state->ops->needs(state->self, command) : 0;
-}
-
 bool group_accepts(const struct group *group, struct bytes command)
 {
-	uint64_t needs = command_needs(group, command) & ~group->required;
+	uint64_t needs = replica_needs(&group->replica, command) & ~group->required;
 
 	return needs == 0 || (needs & ~group_capabilities(group)) == 0;
 }
@@ -109,10 +102,12 @@ static uint64_t entry_needs(const struct group *group, enum entry_kind kind, str
 
 	if (kind == ENTRY_SESSION_EXPIRE)
 		return level_markers(expiry_level(payload));
+	if (kind == ENTRY_SETTINGS)
+		return SKILL_V0_8;
 	if (kind != ENTRY_COMMANDS || group->replica.state.ops->needs == NULL || session_command_decode(payload, &batch) != OK)
 		return 0;
 	while (session_command_next(&batch.commands, &command))
-		needs |= command_needs(group, command);
+		needs |= replica_needs(&group->replica, command);
 	return needs;
 }
 
@@ -148,7 +143,7 @@ static uint64_t sendable(const struct group *group)
 
 bool group_can_send(const struct group *group, struct bytes command)
 {
-	return (command_needs(group, command) & ~sendable(group)) == 0;
+	return (replica_needs(&group->replica, command) & ~sendable(group)) == 0;
 }
 
 bool group_can_send_entry(const struct group *group, struct bytes payload)

@@ -7,7 +7,6 @@
  */
 #include "consensus/member/group_internal.h"
 
-#include "consensus/member/group_fork.h"
 #include "consensus/lineage/lineage_id.h"
 #include "core/wire/cbor.h"
 
@@ -112,7 +111,7 @@ static void hash_log_if_forked(struct group *group, const struct id *other)
 	group->hashed_chain = last->head.chain;
 }
 
-/* A STATEMENT has no profile, so the hellos of the history's members stand in for one. */
+/* A STATEMENT has no profile, so it is estimated from the hellos of the history's members. */
 static struct profile estimate(const struct group *group, const struct id *lineage)
 {
 	struct profile profile = {.lineage = *lineage};

@@ -112,7 +112,7 @@ void group_flow_appended(struct group *group, uint64_t bytes)
 	group_flow_count_writes(group);
 }
 
-/* Beyond the small ones, entries of all sizes pass on the same terms, so that the retries of a large one are not in vain. */
+/* The condition does not depend on the size, except for small entries, so that a large entry cannot starve. */
 bool group_flow_may_write(const struct group *group, uint64_t bytes)
 {
 	uint64_t unwritten = unwritten_bytes(group), queue_max = group_memory_transfer_max(group);

@@ -1,6 +1,9 @@
-/* group_fork.c - see group_fork.h. */
-#include "consensus/member/group_fork.h"
-
+/*
+ * group_fork.c - a member whose committed entries a leader contradicts keeps its files, and continues them as another history.
+ *
+ * The two histories then conflict (lineage.h) until an operator discards one. The fork has the voters of its parent, so it
+ * has a leader only if a quorum of them was contradicted.
+ */
 #include "consensus/member/group_internal.h"
 #include "consensus/lineage/lineage_id.h"
 #include "consensus/raft/raft_fork.h"

@@ -352,7 +352,7 @@ static struct forwarded *add(struct group *group, const struct client_entry *ent
 enum error client_sessions_refusal(const struct group *group, msec waited)
 {
 	if (group->options.observers_read && group->options.preference == PREFER_OBSERVER)
-		return ERROR_NOT_ALLOWED;
+		return group->observes == OBSERVES_TO_READ ? ERROR_NOT_ALLOWED : ERROR_GRACEFUL;
 	if (group->halted || group->left)
 		return ERROR_GRACEFUL;
 	return group_redirects(group) ? ERROR_FROZEN : group_late_refusal(group, waited);

@@ -11,6 +11,7 @@
  *      group_peers.c      the others: hellos, messages
  *      group_capabilities.c  members of different versions
  *      group_gate.c       the group's feature level
+ *      group_settings.c   the settings of a store
  *      group_query.c      reads
  *      group_snapshot.c   snapshots: made, stored, served; compaction
  *      group_fetch.c      snapshots of the others
@@ -293,6 +294,7 @@ struct memory_watch {
 	struct memory_share share;       /* its budget is 0 until it is set */
 	uint64_t forwarded_growth;       /* of the entries in `forwarding` */
 	uint64_t handle_growth, handle_size;   /* of the handle's commands, when the last one was added */
+	enum memory_binding binding;
 	struct memory_news told;
 	uint64_t version;                /* of `told` */
 	msec repeat_at;                  /* when it is sent again */
@@ -310,6 +312,7 @@ struct memory_watch {
 struct group {
 	struct group_options options;
 	enum raft_reluctant_voters reluctant_voters;
+	enum { OBSERVES_TO_LEAVE, OBSERVES_TO_READ } observes;   /* why it is an observer, if it is one */
 	struct raft_zones zones;
 	bool (*is_busy)(const void *owner);   /* see group_role_set_busy_check */
 	const void *busy_owner;
@@ -320,6 +323,7 @@ struct group {
 	struct rng rng;
 	struct raft *raft;
 	struct replica replica;
+	uint64_t settings_added_at;      /* the index of our last ENTRY_SETTINGS */
 	struct handle handle;
 	struct forwarding forwarding;
 	struct spare_sessions spares;
@@ -517,6 +521,16 @@ void group_spares_opened(struct group *group, const struct log_entry *entry);   
 bool group_spares_send(struct group *group, bool follows_entry);
 void group_spares_tick(struct group *group);
 void group_spares_clear(struct group *group);
+
+/* ---- group_fork.c ---- */
+
+void group_fork(struct group *group); /* after RAFT_DIVERGED */
+
+/*
+ * An operator discards the history `discarded` and keeps ours, which has no leader. If a fork has cost it its quorum, this
+ * starts an election among the connected members, and returns true. The call must be repeated, like the order.
+ */
+bool group_fork_elect(struct group *group, const struct id *discarded);
 
 /* ---- group_capabilities.c ---- */
 

@@ -8,7 +8,7 @@
 #include "consensus/member/group_internal.h"
 
 #include "core/base/check.h"
-#include "consensus/member/incarnation.h"
+#include "consensus/raft/incarnation.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/base/memory.h"
 

@@ -4,6 +4,7 @@
 #include "consensus/member/group_memory.h"
 
 #include "consensus/member/group_internal.h"
+#include "consensus/member/group_settings.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
@@ -42,13 +43,26 @@ static uint64_t pending(const struct group *group)
 	return handle_growth(group) + group->memory.forwarded_growth;
 }
 
+static bool is_binding(const struct group *group)
+{
+	return group->memory.binding == BINDS_ALWAYS || group_is_voter(group, &group->self.peer);
+}
+
+/* The others always need the budget, for the size of their transfers. */
+static struct memory_share binding_share(const struct group *group)
+{
+	const struct memory_share *share = &group->memory.share;
+
+	return is_binding(group) ? *share : (struct memory_share){share->budget, UINT64_MAX, UINT64_MAX};
+}
+
 /* ---- admission ---- */
 
 uint64_t group_memory_room(const struct group *group)
 {
 	const struct memory_watch *memory = &group->memory;
 
-	return u64_less(u64_min(memory->share.ceiling, memory->peers_ceiling),
+	return u64_less(u64_min(u64_min(memory->share.ceiling, memory->peers_ceiling), group_settings_quota(group)),
 		group_memory_state_size(group) + pending(group) + memory->peers_pending);
 }
 
@@ -164,7 +178,7 @@ bool group_memory_refuses_append(const struct group *group, size_t size)
 {
 	if (group_annex_exists(group) && !group_flow_may_write(group, size))
 		return true;
-	if (group->options.preference != PREFER_OBSERVER)
+	if (group->options.preference != PREFER_OBSERVER && is_binding(group))
 		return false;
 	for (const struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++)
 		if (image->snapshot && image->to_store && group_memory_held_by(group, image) > group->memory.share.log_max)
@@ -279,7 +293,7 @@ static bool differ(uint64_t a, uint64_t b, uint64_t tolerance)
 /* Far from its ceiling, a group sends no message however much is written to it or to others. */
 static bool has_news(const struct group *group)
 {
-	const struct memory_share *now = &group->memory.share, *told = &group->memory.told.share;
+	const struct memory_share share = binding_share(group), *now = &share, *told = &group->memory.told.share;
 
 	if (!group->replica.state.ops->growth) /* the peers of a stream need only the budget, for their transfers */
 		return group->annex.ops != NULL && now->budget != told->budget;
@@ -297,7 +311,7 @@ void group_memory_turn(struct group *group)
 	group_overflow_review(group);
 	if (memory->share.budget == 0 || !has_news(group))
 		return;
-	memory->told = (struct memory_news){memory->share, pending(group)};
+	memory->told = (struct memory_news){binding_share(group), pending(group)};
 	memory->version++;
 	announce(group);
 }
@@ -310,6 +324,12 @@ void group_memory_init(struct group *group)
 		.peers_ceiling = UINT64_MAX,
 		.peers_log_max = UINT64_MAX,
 		.peers_budget = UINT64_MAX};
+}
+
+void group_memory_set_binding(struct group *group, enum memory_binding binding)
+{
+	group->dirty |= binding != group->memory.binding;
+	group->memory.binding = binding;
 }
 
 bool group_memory_set_share(struct group *group, const struct memory_share *share)

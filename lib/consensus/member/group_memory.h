@@ -2,7 +2,8 @@
  * group_memory.h - keeps a group within the memory of its members.
  *
  * The member that accepts a command refuses it with ERROR_NO_CAPACITY if the state would outgrow the ceiling of any member but
- * an observer. Nothing is decided at apply, and a command that may already be in a log is never refused. Members exchange their
+ * an observer, or a standby with BINDS_AS_VOTER.
+ * Nothing is decided at apply, and a command that may already be in a log is never refused. Members exchange their
  * ceilings, and the growth that they have admitted but not yet applied, in MEMORY messages.
  *
  * All sizes are in bytes, as state_ops.size estimates them. UINT64_MAX means no limit.
@@ -16,7 +17,7 @@
 /* What this process can give to the group; see service/memory_budget.h. */
 struct memory_share {
 	uint64_t budget; /* for the states of all its groups */
-	uint64_t ceiling; /* for this state: what the others leave here and at its voters, within its quota */
+	uint64_t ceiling; /* for this state: what the others leave here and at its voters, within its own quota */
 	uint64_t log_max; /* for the log since the stored snapshot */
 };
 
@@ -39,6 +40,10 @@ struct voter_budgets {
 	uint64_t budget[BUDGET_VOTERS_MAX];
 };
 
+/* When the share of this member limits the writes that the others admit. */
+enum memory_binding { BINDS_ALWAYS, BINDS_AS_VOTER /* for a copy that may not stay */ };
+
+void group_memory_set_binding(struct group *group, enum memory_binding binding);
 /* Before the first call, this member has no limit and announces none. Returns whether a tick is due now. */
 bool group_memory_set_share(struct group *group, const struct memory_share *share);
 struct memory_use group_memory_use(const struct group *group); /* O(1) */

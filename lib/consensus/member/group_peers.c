@@ -312,12 +312,25 @@ static void receive_refused(struct group *group, const struct group_message *mes
 		group_resend_at(group, group->now + group->options.terms.timing.heartbeat / 4 + 1);
 }
 
+static enum error receive_for_owner(struct group *group, const struct group_peer *peer, const struct group_message *message)
+{
+	if (message->bytes.size > GROUP_COMMAND_MAX)
+		return ERROR_MALFORMED;
+	struct group_fact *fact = group_tell(group, GROUP_MESSAGE);
+
+	fact->peer = peer->id;
+	fact->bytes = message->bytes.size > 0 ? blob_copy(message->bytes) : NULL;
+	return OK;
+}
+
 static enum error receive_ours(struct group *group, struct group_peer *peer, struct bytes bytes)
 {
 	struct group_message message;
 
 	if (group_wire_decode(bytes, &message) != OK)
 		return ERROR_MALFORMED;
+	if (message.kind == MESSAGE_OWNER)
+		return receive_for_owner(group, peer, &message);
 	if (message.kind == MESSAGE_ANNEX)
 		return group_annex_receive(group, peer, &message);
 	if (message.kind == MESSAGE_AUDIT || message.kind == MESSAGE_CLEARED)

@@ -7,6 +7,7 @@
  */
 #include "consensus/member/group_internal.h"
 
+#include "consensus/member/group_settings.h"
 #include "core/wire/cbor.h"
 
 #define NOTICE_SESSION 0
@@ -58,8 +59,9 @@ enum error group_prepare(const struct group *group, struct bytes *command, struc
 
 	if (group->replica.is_final)
 		return ERROR_FROZEN;
-	if (state->ops->prepare == NULL)
-		return OK;
+	error = group_settings_admit(group, *command);
+	if (error != OK || state->ops->prepare == NULL)
+		return error;
 	proposer = (struct state_proposer){.wall = group->now + group->options.wall_ahead,
 		.now = group->now,
 		.since_rival = group->rival_served_until != 0 ? group->now - group->rival_served_until : MSEC_NEVER};
@@ -77,8 +79,11 @@ enum error group_prepare_all(const struct group *group, struct bytes *commands, 
 	struct buffer one = {0};
 	enum error error = OK;
 
-	if (group->replica.state.ops->prepare == NULL && !group->replica.is_final)
-		return OK;
+	if (group->replica.state.ops->prepare == NULL && !group->replica.is_final) {
+		while (error == OK && session_command_next(&rest, &command))
+			error = group_settings_admit(group, command);
+		return error;
+	}
 	while (error == OK && session_command_next(&rest, &command)) {
 		struct bytes prepared = command;
 

@@ -9,6 +9,7 @@
 #include "core/base/memory.h"
 #include "consensus/member/client_sessions.h"
 #include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
 
 void group_ask(struct group *group, uint64_t ticket, const struct asked *asked)
 {
@@ -148,6 +149,13 @@ void group_query_failed(struct group *group, uint64_t read)
 	query->ask_at = group->now + group->options.terms.timing.heartbeat / 4 + 1;
 }
 
+static void put_info(const struct group *group, struct buffer *out)
+{
+	struct store_info info = group_settings_info(group);
+
+	store_info_encode(&info, out);
+}
+
 /* Returns false if the owner has no room for the answer. */
 static bool answer(struct group *group, struct pending_query *query)
 {
@@ -173,7 +181,9 @@ static bool answer(struct group *group, struct pending_query *query)
 		return true;
 	}
 	group_set_time(group);
-	if (query->bytes != NULL && query->takes_snapshot && state->ops->read != NULL)
+	if (query->bytes != NULL && state->ops->describe != NULL && settings_is_query(blob_bytes(query->bytes)))
+		put_info(group, &out);
+	else if (query->bytes != NULL && query->takes_snapshot && state->ops->read != NULL)
 		reason = state->ops->read(state, &view, blob_bytes(query->bytes), &out);
 	else if (query->bytes != NULL)
 		reason = state->ops->query(state->self, blob_bytes(query->bytes), &out);

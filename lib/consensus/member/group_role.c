@@ -7,6 +7,7 @@
 #include "consensus/member/group_internal.h"
 #include "consensus/raft/raft_tuning.h"
 #include "consensus/state/log_state.h"
+#include "core/wire/skill.h"
 
 #define REPLAY_ELECTIONS 4
 #define BLOCKED_AFTER 2000 /* msec; the renewal of a job has 5 s, which must also cover the failover */
@@ -174,6 +175,7 @@ bool group_role_begin_unit(struct group *group, size_t count, size_t size)
 void group_role_refuse_commands(struct group *group, bool refuses)
 {
 	group->options.observers_read = refuses;
+	group->observes = OBSERVES_TO_READ;
 }
 
 void group_role_refuse_unsent(struct group *group)
@@ -216,4 +218,45 @@ bool group_role_is_founder(const struct group *group)
 bool group_role_needs_disk_state(const struct group *group)
 {
 	return raft_autopilot_is_probing(group->raft);
+}
+
+/* An entry that is not in memory is part of a snapshot that is being loaded. */
+static bool is_applied(const struct group *group)
+{
+	for (uint64_t index = group->replica.index + 1; index <= raft_last(group->raft); index++) {
+		const struct log_entry *entry = raft_entry(group->raft, index);
+
+		if (!entry || entry->head.commands > 0)
+			return false;
+	}
+	return true;
+}
+
+struct group_copy group_role_copy(const struct group *group)
+{
+	struct profile histories[GROUP_HISTORIES_MAX];
+
+	return (struct group_copy){.last = raft_last(group->raft),
+		.histories = group->lineage.rivals > 0 ? group_histories(group, histories) : 1,
+		.is_sole_voter = raft_election_is_sole_voter(group->raft),
+		.is_applied = is_applied(group)};
+}
+
+bool group_role_set_sole_voter(struct group *group, msec now, enum raft_sole_voter setting)
+{
+	if (!raft_election_set_sole_voter(group->raft, now, setting))
+		return false;
+	group->now = now;
+	group->dirty = true;
+	return true;
+}
+
+bool group_role_tell_owner(struct group *group, const struct id *peer, struct bytes bytes)
+{
+	ASSERT(bytes.size <= GROUP_COMMAND_MAX);
+	if (!group_role_is_connected(group, peer) || !group_peer_has(group, peer, SKILL_V0_8))
+		return false;
+	group_say(group, peer, LANE_BULK, &(struct group_message){.kind = MESSAGE_OWNER, .lineage = group->id, .bytes = bytes});
+	group->dirty = true;
+	return true;
 }

@@ -5,6 +5,7 @@
 #define GROUPS_GROUP_ROLE_H
 
 #include "consensus/member/group.h"
+#include "consensus/raft/raft_tuning.h"
 #include "consensus/raft/raft_zones.h"
 
 struct group_role {
@@ -118,5 +119,23 @@ bool group_role_needs_disk_state(const struct group *group);
 
 /* Like group_status, but leaves state_hash zero, so the cost does not grow with the changes since the last call. */
 void group_status_unhashed(const struct group *group, struct group_status *out);
+
+/* For an owner that can tell from outside the group whether this member's log is an old copy. */
+struct group_copy {
+	uint64_t last; /* the index of the last entry */
+	size_t histories; /* ours, and those that conflict with it */
+	bool is_sole_voter;
+	bool is_applied; /* the state has every user's command of the log */
+};
+
+struct group_copy group_role_copy(const struct group *group);
+/* See raft_election_set_sole_voter. The setting lasts until this member discards its log. */
+bool group_role_set_sole_voter(struct group *group, msec now, enum raft_sole_voter setting);
+
+/*
+ * Gives the owner of another member the fact GROUP_MESSAGE. That needs no quorum and no common history, and the message may be
+ * lost. bytes: at most GROUP_COMMAND_MAX, borrowed. Returns false unless the peer is connected and has SKILL_V0_8.
+ */
+bool group_role_tell_owner(struct group *group, const struct id *peer, struct bytes bytes);
 
 #endif

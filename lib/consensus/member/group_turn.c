@@ -8,7 +8,6 @@
 #include "consensus/member/group_internal.h"
 
 #include "consensus/member/group_gate.h"
-#include "consensus/member/group_fork.h"
 #include "consensus/raft/raft_wire.h"
 
 #define ROUNDS_MAX 64

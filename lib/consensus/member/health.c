@@ -60,6 +60,11 @@ struct health health_estimate(const struct group_status *status)
 	return health;
 }
 
+bool health_accepts_writes(const struct group_status *status)
+{
+	return status->online && status->health.level != HEALTH_DOWN;
+}
+
 /* A member that is cut off reports HEALTH_DOWN, which says nothing about the others. */
 bool health_is_fresher(const struct group_status *a, const struct group_status *b)
 {

@@ -54,6 +54,8 @@ struct group_status;
 
 /* The health that follows from the counts in a status alone. */
 struct health health_estimate(const struct group_status *status);
+/* Whether the member has a leader that can commit. */
+bool health_accepts_writes(const struct group_status *status);
 /* Whether status `a` of a group should be reported rather than status `b` from another member. */
 bool health_is_fresher(const struct group_status *a, const struct group_status *b);
 

@@ -5,7 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/rng.h"
-#include "consensus/member/incarnation.h"
+#include "consensus/raft/incarnation.h"
 #include "consensus/lineage/lineage_id.h"
 #include "consensus/state/snapshot.h"
 #include "consensus/raft/raft.h"

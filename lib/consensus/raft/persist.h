@@ -26,6 +26,7 @@ enum entry_kind {
 	ENTRY_THAW,
 	ENTRY_DISSOLVE,
 	ENTRY_FOLD,              /* part of what the commands of an external group came to: see log_base.h */
+	ENTRY_SETTINGS,          /* of a placed store: see logged_settings.h */
 	ENTRY_KINDS
 };
 

@@ -84,8 +84,43 @@ static bool is_elector(const struct raft *raft, const struct peer *peer)
 	return configuration_has(raft_config_effective(raft), &peer->member);
 }
 
+static uint64_t own_vote(const struct raft *raft, const struct member *member)
+{
+	return raft_is_self(raft, member);
+}
+
+bool raft_election_is_sole_voter(const struct raft *raft)
+{
+	return raft_config_quorum(raft, raft_config_effective(raft), own_vote) > 0;
+}
+
+bool raft_election_set_sole_voter(struct raft *raft, msec now, enum raft_sole_voter setting)
+{
+	if (raft->sole_voter == setting)
+		return false;
+	raft->now = now;
+	raft->sole_voter = setting;
+	if (raft->stopped || !raft_election_is_sole_voter(raft))
+		return true;
+	if (setting == SOLE_VOTER_LEADS)
+		raft->election_at = now;
+	else if (raft->role != RAFT_FOLLOWER)
+		raft_become_follower(raft, raft->hard.term, &(struct member){0});
+	return true;
+}
+
+bool raft_election_has_written_alone(const struct raft *raft)
+{
+	const struct entry_head *last = raft_log_head(&raft->log, raft_log_last(&raft->log));
+
+	return raft->campaign_term != 0 && raft_election_is_sole_voter(raft) &&
+		last->position + last->commands > raft->loaded_commands;
+}
+
 bool raft_election_may(const struct raft *raft)
 {
+	if (raft->sole_voter == SOLE_VOTER_WAITS && raft_election_is_sole_voter(raft))   /* E14 */
+		return false;
 	/* E1, B9: a voter in the effective *or* the latest committed configuration may campaign; an observer never. */
 	return !raft->stopped && !id_is_zero(&raft->hard.lineage) && raft->options.preference != PREFER_OBSERVER &&
 		(raft_is_voter(raft) || is_forced(raft));

@@ -204,10 +204,10 @@ static void on_heartbeat(struct raft *raft, const struct raft_message *message)
 {
 	/*
 	 * This life acknowledged more in this term than its log has, so its storage is an old copy. It must
-	 * never speak for its promises again.
+	 * never speak for its promises again. If it has confirmed writes on that copy, the leader lacks them.
 	 */
 	if (message->match > raft_log_last(&raft->log)) {
-		raft_stop(raft, RAFT_REGRESSED, OK, message->match);
+		raft_stop(raft, raft_election_has_written_alone(raft) ? RAFT_DIVERGED : RAFT_REGRESSED, OK, message->match);
 		return;
 	}
 	follow_commit(raft, message->commit);

@@ -192,6 +192,8 @@ struct raft {
 	uint64_t campaign_term;      /* the last in which this process was a candidate */
 	bool transferred;            /* candidate because the leader asked for it */
 	msec forced_until;           /* see raft_fork_force_election */
+	enum raft_sole_voter sole_voter;
+	uint64_t loaded_commands;    /* users' commands up to the end of the log that was stored at the start */
 
 	struct id_table peers;       /* -> struct peer *; never ourselves */
 	bool forgetful;              /* some of them may have to be forgotten */
@@ -303,6 +305,7 @@ void raft_election_heard(struct raft *raft);         /* the leader spoke */
 void raft_election_soon(struct raft *raft);          /* the leader's connection is over */
 bool raft_election_is_content(const struct raft *raft);      /* we lead, or hear a leader */
 bool raft_election_may(const struct raft *raft);     /* whether we may campaign */
+bool raft_election_has_written_alone(const struct raft *raft);   /* as the sole voter, it has added commands since the start */
 void raft_election_tick(struct raft *raft);
 void raft_election_voted_durably(struct raft *raft);
 void raft_election_meet(struct raft *raft, struct peer *peer);   /* a peer came up: if we are campaigning, it is asked */

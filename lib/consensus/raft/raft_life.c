@@ -121,6 +121,9 @@ static void load(struct raft *raft, const struct image *image)
 	raft->commit = raft->applied = raft->meta.index;
 	raft->handed = raft->durable = raft_log_last(&raft->log);
 	raft->was_voter = configuration_has(raft_config_committed(raft), &raft->options.self);
+	const struct entry_head *last = raft_log_head(&raft->log, raft_log_last(&raft->log));
+
+	raft->loaded_commands = last->position + last->commands;
 	restore_commit(raft, &image->committed);
 	raft_know_voters(raft);
 	raft_election_reset(raft);

@@ -16,6 +16,12 @@ extern const struct raft_timing raft_timing_wan;
 /* Sets the factor by which a reluctant member multiplies its election timeout, from 2 to RAFT_RELUCTANCE_MAX. */
 void raft_election_set_reluctance(struct raft *raft, unsigned factor);
 
+/* Whether a member whose own vote is a quorum may lead. Its owner may know that its log is an old copy. */
+enum raft_sole_voter { SOLE_VOTER_LEADS, SOLE_VOTER_WAITS };
+/* With SOLE_VOTER_WAITS, such a leader steps down. Returns whether the setting has changed. */
+bool raft_election_set_sole_voter(struct raft *raft, msec now, enum raft_sole_voter setting);
+bool raft_election_is_sole_voter(const struct raft *raft); /* in the last configuration of the log */
+
 /*
  * Returns the voter that ranks first by raft_options.rank_key, if this member leads in its place. Returns NULL unless the log
  * has not grown for 10 s, and that voter has been up to date for as long. The id is borrowed until the next input.

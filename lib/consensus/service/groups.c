@@ -164,6 +164,8 @@ static void note_fact(struct hosted *hosted, msec now, const struct group_fact *
 	case GROUP_DIVERGED:
 	case GROUP_EXCLUDED:
 	case GROUP_GATE_OPENED:
+	case GROUP_SETTINGS:
+	case GROUP_MESSAGE:
 	case GROUP_HALTED:
 		break;
 	}

@@ -3,6 +3,8 @@
  */
 #include "consensus/service/memory_budget.h"
 
+#include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
 #include "consensus/service/groups_internal.h"
 #include "consensus/service/memory_overflow.h"
 #include "core/base/memory_shares.h"
@@ -20,6 +22,7 @@
 
 #define WARNING_FROM 80 /* percent */
 #define WARNING_STEP 5
+#define WARNING_MAX 1000000000
 #define WARNING_FULL 99 /* writes are refused just below 100, so this is always shown as 100 */
 
 struct memory_account *memory_budget_account(const struct groups *groups)
@@ -105,6 +108,12 @@ static uint64_t left_at_voters(const struct hosted *hosted, const struct id_tabl
 	return least;
 }
 
+/* The quota of a placed store is the same at every replica, so none announces it as its ceiling. */
+static uint64_t own_quota(const struct hosted *hosted)
+{
+	return hosted->quota > 0 && group_role_generation(hosted->group) == 0 ? hosted->quota : UINT64_MAX;
+}
+
 void memory_budget_divide(struct groups *groups)
 {
 	struct memory_share share = {.budget = budget_of(groups)};
@@ -124,8 +133,7 @@ void memory_budget_divide(struct groups *groups)
 		u64_max(share.budget - u64_min(share.budget, used), groups->memory_pool / MEMORY_VIEWS_SHARE));
 	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
 		share.ceiling = u64_min(left_for(hosted, share.budget, used), left_at_voters(hosted, &used_at_voters));
-		if (hosted->quota > 0)
-			share.ceiling = u64_min(share.ceiling, hosted->quota);
+		share.ceiling = u64_min(share.ceiling, own_quota(hosted));
 		bool has_work = group_memory_set_share(hosted->group, &share);
 
 		if (history_set_limit(&hosted->history, share.log_max / 4) || has_work)
@@ -230,7 +238,11 @@ void memory_budget_update(struct hosted *hosted)
 	*old = use;
 	charge(hosted, &use);
 	memory_overflow_review(hosted);
-	if (groups->memory_drift > DRIFT_MAX || have_voters_changed)
+	bool is_adopted = hosted->quota > 0 && group_role_generation(hosted->group) != 0;
+
+	if (is_adopted) /* the ceiling may still be the quota of its serve line */
+		hosted->quota = 0;
+	if (groups->memory_drift > DRIFT_MAX || have_voters_changed || is_adopted)
 		memory_budget_divide(groups);
 }
 
@@ -266,7 +278,10 @@ void memory_budget_set_quota(struct groups *groups, const struct id *group, uint
 
 uint64_t memory_budget_quota(const struct groups *groups, const struct id *group)
 {
-	return ((const struct hosted *)id_table_get(&groups->hosted, group))->quota;
+	const struct hosted *hosted = id_table_get(&groups->hosted, group);
+	uint64_t quota = u64_min(own_quota(hosted), group_settings_quota(hosted->group));
+
+	return quota < UINT64_MAX ? quota : 0;
 }
 
 struct memory_totals memory_budget_totals(const struct groups *groups)
@@ -291,9 +306,9 @@ uint64_t memory_budget_buffers(const struct groups *groups)
 
 unsigned memory_budget_warning(uint64_t used, uint64_t most, unsigned previous)
 {
-	unsigned percent = most > 0 ? (unsigned)u64_min(used * 100 / most, 100) : 0;
+	unsigned percent = most > 0 ? (unsigned)u64_min(used * 100 / most, WARNING_MAX) : 0;
 
-	if (previous > 0 && distance(percent, previous) < WARNING_STEP && percent < WARNING_FULL)
+	if (previous > 0 && distance(percent, previous) < WARNING_STEP && (percent < WARNING_FULL || previous >= 100))
 		return previous;
 	return percent >= WARNING_FROM ? (percent + WARNING_STEP / 2) / WARNING_STEP * WARNING_STEP : 0;
 }

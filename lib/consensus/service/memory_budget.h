@@ -25,7 +25,7 @@ void memory_budget_divide(struct groups *groups); /* gives every group its share
 void memory_budget_repack(struct groups *groups); /* see state_ops.repack */
 /* These two need a hosted group. A quota of 0 means none. It takes effect once a limit has been set. */
 void memory_budget_set_quota(struct groups *groups, const struct id *group, uint64_t quota);
-uint64_t memory_budget_quota(const struct groups *groups, const struct id *group);
+uint64_t memory_budget_quota(const struct groups *groups, const struct id *group); /* or that of the store, if it is lower */
 struct memory_totals memory_budget_totals(const struct groups *groups); /* O(groups) */
 /* Shows a client whose request waits for memory that this member is alive. It ignores the links of others. */
 void memory_budget_remind(struct groups *groups, link_id link, struct outbox *out);
@@ -34,7 +34,7 @@ uint64_t memory_budget_buffers(const struct groups *groups);
 
 /*
  * Returns the percentage to report as a warning, in steps of 5, or 0 for none. previous: the last result. A warning begins at
- * 80%, and changes only when the use has moved by a whole step.
+ * 80%, and changes only when the use has moved by a whole step. It exceeds 100 after a limit was lowered.
  */
 unsigned memory_budget_warning(uint64_t used, uint64_t most, unsigned previous);
 

@@ -6,6 +6,7 @@
 #include "mesh/access/host_certificate.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "consensus/state/logged_settings.h"
 #include "consensus/service/admit.h"
 #include "consensus/service/groups_internal.h"
 
@@ -39,6 +40,8 @@ static enum access_verb verb_of(const struct hosted *hosted, const struct client
 {
 	if (client_is_read(request->kind) || request->kind == REQUEST_FOLLOW)
 		return ACCESS_READ;
+	if (request->kind == REQUEST_PROPOSE && logged_settings_is_edit(group_state(hosted->group), request->bytes))
+		return ACCESS_SERVE;
 	if (request->kind == REQUEST_PROPOSE && !(hosted->is_member_command && hosted->is_member_command(request->bytes)))
 		return ACCESS_WRITE;
 	return ACCESS_SERVE;

@@ -208,6 +208,7 @@ void follow_note(struct hosted *hosted, const struct group_fact *fact, struct ou
 	case GROUP_LEFT:
 	case GROUP_EXCLUDED:
 	case GROUP_GATE_OPENED:
+	case GROUP_SETTINGS:
 	case GROUP_HALTED:
 		hosted->status_changed = true;
 		break;
@@ -216,6 +217,7 @@ void follow_note(struct hosted *hosted, const struct group_fact *fact, struct ou
 	case GROUP_QUESTION:
 	case GROUP_REPEATED:
 	case GROUP_ROOM:
+	case GROUP_MESSAGE:
 	case GROUP_ARCHIVE:
 		break;
 	}

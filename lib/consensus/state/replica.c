@@ -12,6 +12,7 @@
 #include "consensus/state/log_state.h"
 #include "core/wire/cbor.h"
 #include "core/wire/level.h"
+#include "core/wire/skill.h"
 
 void replica_init(struct replica *replica, const struct state *state)
 {
@@ -102,6 +103,15 @@ static void raise_level(struct replica *replica, unsigned level)
 		replica->level = level;
 }
 
+uint64_t replica_needs(const struct replica *replica, struct bytes command)
+{
+	const struct state *state = &replica->state;
+
+	if (logged_settings_is_edit(state, command))
+		return SKILL_V0_8;
+	return state->ops->needs != NULL ? state->ops->needs(state->self, command) : 0;
+}
+
 /* Carries out the commands of one entry. Their results become one blob. */
 static struct blob *carry_out(struct replica *replica, const struct log_entry *entry, struct bytes commands,
 	struct buffer *changes)
@@ -112,12 +122,15 @@ static struct blob *carry_out(struct replica *replica, const struct log_entry *e
 
 	while (session_command_next(&commands, &command)) {
 		moment.position++;
-		if (replica->state.ops->needs != NULL && replica->level < level_latest())
-			raise_level(replica, level_needed(replica->state.ops->needs(replica->state.self, command)));
+		if (replica->level < level_latest())
+			raise_level(replica, level_needed(replica_needs(replica, command)));
 		buffer_clear(&replica->result);
 		buffer_clear(&replica->change);
-		replica->state.ops->apply(replica->state.self, &moment, command, &replica->result,
-			changes != NULL ? &replica->change : NULL);
+		if (logged_settings_is_edit(&replica->state, command))
+			logged_settings_edit(&replica->settings, &replica->state, entry->head.index, command, &replica->result);
+		else
+			replica->state.ops->apply(replica->state.self, &moment, command, &replica->result,
+				changes != NULL ? &replica->change : NULL);
 		ASSERT(replica->result.size <= STATE_RESULT_MAX);
 		cbor_put_bytes(&results, buffer_bytes(&replica->result));
 		if (changes != NULL)
@@ -238,6 +251,10 @@ void replica_apply(struct replica *replica, const struct log_entry *entry, struc
 	case ENTRY_FOLD:
 		if (replica->state.ops->fold != NULL)
 			replica->state.ops->fold(replica->state.self, blob_bytes(entry->payload));
+		break;
+	case ENTRY_SETTINGS:
+		raise_level(replica, level_needed(SKILL_V0_8));
+		logged_settings_add(&replica->settings, &replica->state, entry->head.index, blob_bytes(entry->payload));
 		break;
 	case ENTRY_GENESIS:
 	case ENTRY_NOOP:

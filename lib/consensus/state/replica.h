@@ -5,6 +5,7 @@
 #ifndef GROUPS_REPLICA_H
 #define GROUPS_REPLICA_H
 
+#include "consensus/state/logged_settings.h"
 #include "consensus/state/session.h"
 #include "consensus/state/state.h"
 #include "consensus/raft/persist.h"
@@ -23,6 +24,7 @@ struct surrender {
 struct replica {
 	struct state state;
 	struct sessions sessions;
+	struct logged_settings settings;
 	struct id lineage;               /* ours */
 	uint64_t index;                  /* applied up to here */
 	uint64_t term;                   /* of the entry at index */
@@ -63,6 +65,7 @@ struct applied {
  */
 void replica_apply(struct replica *replica, const struct log_entry *entry, struct buffer *changes,
 	struct applied *out);
+uint64_t replica_needs(const struct replica *replica, struct bytes command);   /* as `needs` in state.h; also for edits */
 bool replica_checkpoint(const struct replica *replica, uint64_t index, struct id *hash);   /* false: not remembered */
 
 /* Payloads of FREEZE and DISSOLVE, and of SESSION_EXPIRE. */

@@ -21,7 +21,8 @@
 #include <string.h>
 
 #define NEAR_EDGE (16u << 10)
-#define HEAD_FIELDS 5   /* a final replica has one more */
+#define HEAD_FIELDS 5U
+#define HEAD_FIELDS_MAX (HEAD_FIELDS + 2)
 
 struct place {
 	size_t prefix;           /* bytes of the prefix before it */
@@ -47,9 +48,10 @@ struct snapshot {
 static void put_head(const struct replica *replica, struct buffer *out)
 {
 	struct buffer signature = {0}, head = {0};
+	bool has_settings = !logged_settings_are_empty(&replica->settings);
 
 	replica->state.ops->signature(replica->state.self, &signature);
-	cbor_put_array(&head, HEAD_FIELDS + replica->is_final);
+	cbor_put_array(&head, HEAD_FIELDS + replica->is_final + has_settings);
 	cbor_put_uint(&head, SNAPSHOT_VERSION + replica->level);
 	cbor_put_bytes(&head, buffer_bytes(&signature));
 	cbor_put_bool(&head, replica->frozen || replica->dissolved);
@@ -57,6 +59,8 @@ static void put_head(const struct replica *replica, struct buffer *out)
 	cbor_put_uint(&head, replica->to.position);
 	if (replica->is_final)
 		cbor_put_bool(&head, true);
+	if (has_settings)
+		logged_settings_put(&head, &replica->settings);
 	cbor_put_bytes(out, buffer_bytes(&head));
 	buffer_fini(&signature);
 	buffer_fini(&head);
@@ -231,7 +235,7 @@ enum error snapshot_signature(struct bytes snapshot, struct bytes *out)
 
 	if (head == 0 || length > snapshot.size - head)
 		return ERROR_MALFORMED;
-	if (cbor_init_list(&in, bytes_of(snapshot.data + head, length), HEAD_FIELDS + 1) < HEAD_FIELDS ||
+	if (cbor_init_list(&in, bytes_of(snapshot.data + head, length), HEAD_FIELDS_MAX) < HEAD_FIELDS ||
 		cbor_uint_up_to(&in, SNAPSHOT_VERSION + level_latest()) < SNAPSHOT_VERSION)
 		return ERROR_MALFORMED;
 	signature = cbor_bytes(&in);
@@ -248,7 +252,7 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	struct cbor in;
 	uint64_t version;
 	bool is_ours, frozen;
-	size_t fields = cbor_init_list(&in, item, HEAD_FIELDS + 1);
+	size_t fields = cbor_init_list(&in, item, HEAD_FIELDS_MAX);
 
 	version = cbor_uint_up_to(&in, SNAPSHOT_VERSION + level_latest());
 	into->state.ops->signature(into->state.self, &signature);
@@ -257,8 +261,12 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	frozen = cbor_bool(&in);
 	to.lineage = cbor_id(&in);
 	to.position = cbor_uint(&in);
-	into->is_final = fields > HEAD_FIELDS && cbor_bool(&in);
-	if (cbor_end(&in) != OK || fields != HEAD_FIELDS + (size_t)into->is_final || !is_ours || frozen == id_is_zero(&to.lineage))
+	into->is_final = fields > HEAD_FIELDS && cbor_peek(&in) == CBOR_BOOL && cbor_bool(&in);
+	if (fields == HEAD_FIELDS + into->is_final + 1)
+		logged_settings_get(&in, &into->state, &into->settings);
+	else if (fields != HEAD_FIELDS + into->is_final)
+		cbor_fail(&in);
+	if (cbor_end(&in) != OK || !is_ours || frozen == id_is_zero(&to.lineage))
 		return ERROR_MALFORMED;
 	into->level = (unsigned)(version - SNAPSHOT_VERSION);
 	into->frozen = frozen;

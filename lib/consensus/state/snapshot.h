@@ -3,6 +3,8 @@
  *
  *     [version, signature, frozen, lineage, position]   sessions   item   item   item ...
  *
+ * The head of a final replica ends with `true`. If the log has settings (logged_settings.h), the head ends with them.
+ *
  * Each of these is a CBOR byte string. They follow each other, and are cut every 256 KiB. Each chunk has its BLAKE3
  * hash, and the BLAKE3 over those hashes is the root. So members that froze the same index of the same history can
  * serve a newcomer together, and a member whose state has diverged is found out.

@@ -40,6 +40,8 @@ struct state_group {
 };
 
 struct state;
+struct store_info;
+struct store_settings;
 
 /* What a state contains, for reports. A figure that does not apply to the state is STATE_FIGURE_NONE. */
 #define STATE_FIGURE_NONE UINT64_MAX
@@ -98,6 +100,15 @@ struct state_ops {
 	void (*set_time)(void *self, msec now);
 	/* Called before `prepare` and `due`, and every few seconds. `apply` must not depend on it. May be NULL. */
 	void (*set_group)(void *self, const struct state_group *group);
+
+	/*
+	 * Only a store has settings; the replica keeps them (logged_settings.h). `configure` takes those that an edit names, as
+	 * deterministically as `apply`. It returns false, and changes nothing, if it rejects one. `clear` undoes it.
+	 * `describe` sets, in O(1), the figures and the settings that the state holds, and gives the unnamed ones their defaults.
+	 * Both or neither.
+	 */
+	bool (*configure)(void *self, const struct store_settings *edit);
+	void (*describe)(const void *self, struct store_info *info);
 
 	/* Takes a part of what the commands came to outside: see log_base.h. NULL: nothing of this state is outside. */
 	void (*fold)(void *self, struct bytes part);

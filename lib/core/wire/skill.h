@@ -2,7 +2,7 @@
  * skill.h - capabilities: the bits that a node announces in its card (discovery/card.h).
  *
  * A node talks only to its own release and the previous one. So one marker decides what a peer supports, and a peer whose card
- * has not arrived counts as one of the previous release. Each marker stands for a feature level (level.h).
+ * has not arrived counts as one of the previous release. Each marker names a feature level (level.h).
  */
 #ifndef WIRE_SKILL_H
 #define WIRE_SKILL_H

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "consensus/state/snapshot.h"
 #include "core/base/memory.h"
 #include "disk/raftlog/store.h"
 #include "io/os/file.h"
@@ -220,6 +221,8 @@ int archive_file_read(const char *path, struct buffer *out)
 	/* A device such as /dev/zero would never end. */
 	error = fstat(fd, &file) != 0 ? errno : S_ISCHR(file.st_mode) || S_ISBLK(file.st_mode) ? ENOTSUP : 0;
 	if (error == 0)
+		error = file_read(fd, SNAPSHOT_CHUNK_SIZE, out);
+	if (error == 0 && archive_open(buffer_bytes(out), &(struct archive){0}) != ERROR_MALFORMED)
 		error = file_read(fd, SIZE_MAX, out);
 	close(fd);
 	return error;

@@ -34,7 +34,7 @@ void archive_file_abandon(struct archive_job *job); /* the write continues, but 
 /* These two block. */
 /* Stores the names of up to `most` archives of a group, in ascending order. Returns how many were stored. */
 size_t archive_file_list(const char *directory, const struct id *group, struct archive_name *out, size_t most);
-/* Appends the content of a file to *out. Returns 0, or errno. */
+/* Reads a file into *out, which is empty; only its start if archive_open rejects that as malformed. Returns 0, or errno. */
 int archive_file_read(const char *path, struct buffer *out);
 
 #endif

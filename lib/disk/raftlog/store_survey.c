@@ -68,6 +68,13 @@ static bool is_of_other_network(const struct store_label *ours, const struct sto
 	return ours->value[STORE_LABEL_KEY][0] == '\0' && memcmp(ours, theirs, sizeof *ours) == 0;
 }
 
+/* The options of a placed store come from the pool, so a served one cannot be its data under a mistyped option. */
+static bool may_be_mistaken(const struct store_label *ours, const struct store_label *theirs)
+{
+	return store_label_same_name(theirs, ours) &&
+		(store_label_generation(ours) == 0 || store_label_generation(theirs) != 0);
+}
+
 /* Looks for other stores of the same kind and name that may have a history. */
 static void find_conflict(const char *directory, const struct id *group, const struct store_label *label,
 	struct store_rival *out)
@@ -77,7 +84,7 @@ static void find_conflict(const char *directory, const struct id *group, const s
 
 	while (out->kind != STORE_OTHER_OPTIONS && next_id(listing, &other.group)) {
 		if (id_equal(&other.group, group) || !read_label(directory, &other.group, &other.label) ||
-			!store_label_same_name(&other.label, label) || !store_survey_may_have_history(directory, &other.group))
+			!may_be_mistaken(label, &other.label) || !store_survey_may_have_history(directory, &other.group))
 			continue;
 		other.kind = is_of_other_network(label, &other.label) ? STORE_OTHER_NETWORK : STORE_OTHER_OPTIONS;
 		*out = other;
@@ -159,14 +166,13 @@ int store_survey_find(const char *directory, const struct store_label *name,
 	return 0;
 }
 
-static int set_aside(const char *directory, const struct id *group, const char *word, char out[STORE_PATH_MAX])
+static int set_aside(const char *directory, const struct id *group, const char *stem, char out[STORE_PATH_MAX])
 {
-	char path[STORE_PATH_MAX], stem[ID_TEXT_SIZE];
+	char path[STORE_PATH_MAX];
 	int lock, error = path_of(directory, group, "", path) ? store_directory_lock(path, &lock) : ENAMETOOLONG;
 
 	if (error != 0)
 		return error;
-	store_directory_stem(word, group, stem);
 	error = store_directory_set_aside(directory, path, stem, out);
 	store_directory_unlock(lock);
 	return error;
@@ -174,7 +180,18 @@ static int set_aside(const char *directory, const struct id *group, const char *
 
 int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX])
 {
-	return set_aside(directory, group, "replaced", out);
+	char stem[ID_TEXT_SIZE];
+
+	store_directory_stem("replaced", group, stem);
+	return set_aside(directory, group, stem, out);
+}
+
+int store_survey_keep_aside(const char *directory, const struct id *group, char out[STORE_PATH_MAX])
+{
+	char stem[sizeof "kept-" + ID_TEXT_SIZE] = "kept-";
+
+	id_format(group, stem + strlen(stem));
+	return set_aside(directory, group, stem, out);
 }
 
 static int remove_renamed(const char *directory, const char *stem)
@@ -197,6 +214,6 @@ int store_survey_drop(const char *directory, const struct id *group)
 	store_directory_stem(DROPPED, group, stem);
 	error = remove_renamed(directory, stem);
 	if (error == 0)
-		error = set_aside(directory, group, DROPPED, renamed);
+		error = set_aside(directory, group, stem, renamed);
 	return error != 0 ? error : remove_renamed(directory, stem);
 }

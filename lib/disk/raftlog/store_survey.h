@@ -24,7 +24,8 @@ bool store_survey_may_have_history(const char *directory, const struct id *group
  * Returns whether `directory` may hold the store `group` under this label; always true if the label has no kind. Otherwise
  * *rival has the reason:
  * - STORE_OTHER_NAME: that store has a history under another name, which happens when two names share a key.
- * - STORE_OTHER_OPTIONS: that store has no history, and another one of the same kind and name may have one.
+ * - STORE_OTHER_OPTIONS: that store has no history, and another one of the same kind and name may have one. A served
+ *   store is no rival of a placed one.
  * If that other store differs only in the network, it returns true with STORE_OTHER_NETWORK: operators change the network
  * secret and keep the directory.
  */
@@ -40,6 +41,9 @@ size_t store_survey_unlabelled(const char *directory, struct id *example);
 
 /* Renames the store to "replaced-ID-N" in the same directory, and returns that path in `out`. Returns 0 or an errno value. */
 int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX]);
+
+/* The same with the name "kept-ID-N", which has the whole id, and which no program deletes. */
+int store_survey_keep_aside(const char *directory, const struct id *group, char out[STORE_PATH_MAX]);
 
 /* Calls `each` for every store whose label has this kind and name. Returns 0 or errno. */
 int store_survey_find(const char *directory, const struct store_label *name,

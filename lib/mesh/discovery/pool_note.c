@@ -7,10 +7,17 @@
 
 #include "core/base/minmax.h"
 #include "core/base/text.h"
+#include "core/wire/fields.h"
 
 #define MIB_SHIFT 20
 #define RUN_SIZE 8 /* bytes */
 #define DESTROYED_SIZE_MAX (POOL_NOTE_IDS_MAX * POOL_NOTE_ID_DIGITS)
+
+static const struct field_row note_fields[] = {
+	FIELD_NUMBER(1, struct pool_note, tombstones, UINT64_MAX),
+	FIELD_NUMBER(2, struct pool_note, requests_repair, 1),
+	FIELDS_END,
+};
 
 struct id pool_note_id(const struct id *peer, const char *subject)
 {
@@ -23,11 +30,22 @@ void pool_note_format(const struct pool_note *note, char out[POOL_NOTE_SIZE])
 		(unsigned)note->standing, note->incoming, note->zone);
 }
 
+void pool_note_format_fields(const struct pool_note *note, char out[POOL_NOTE_SIZE])
+{
+	fields_format(note_fields, note, out, POOL_NOTE_SIZE);
+}
+
+static struct bytes text_of(const struct card *card, const char *subject)
+{
+	struct id id = pool_note_id(&card->peer, subject);
+	const char *text = card_name(card, &id);
+
+	return bytes_of_text(text ? text : "");
+}
+
 bool pool_note_read(const struct card *card, struct pool_note *out)
 {
-	struct id id = pool_note_id(&card->peer, POOL_NOTE_SUBJECT);
-	const char *text = card_name(card, &id);
-	struct bytes rest = bytes_of_text(text ? text : ""), run = text_take(&rest, " ");
+	struct bytes rest = text_of(card, POOL_NOTE_SUBJECT), run = text_take(&rest, " ");
 	uint64_t mebibytes = 0, standing = 0, incoming = 0;
 	uint8_t number[RUN_SIZE];
 
@@ -36,8 +54,12 @@ bool pool_note_read(const struct card *card, struct pool_note *out)
 		!text_number(text_take(&rest, " "), STANDING_TIGHT, &standing) ||
 		!text_number(text_take(&rest, " "), UINT32_MAX, &incoming) || rest.size >= sizeof out->zone)
 		return false;
-	*out = (struct pool_note){bytes_get_be64(number), mebibytes << MIB_SHIFT, (enum pool_standing)standing, incoming, ""};
+	*out = (struct pool_note){.run = bytes_get_be64(number),
+		.free_disk = mebibytes << MIB_SHIFT,
+		.standing = (enum pool_standing)standing,
+		.incoming = incoming};
 	(void)bytes_move_to(&rest, (uint8_t *)out->zone);
+	fields_parse(text_of(card, POOL_FIELDS_SUBJECT), note_fields, out);
 	return true;
 }
 

@@ -2,6 +2,7 @@
  * pool_note.h - the notes in the card of a daemon with a pool. Each has the id H(peer id || subject), so excerpts can carry it.
  *
  *      "pool"          "RUN FREE STATE INCOMING ZONE": see struct pool_note. RUN is hexadecimal, and FREE is in MiB
+ *      "pool fields"   its optional fields (core/wire/fields.h), which 0.7 does not read
  *      "destroyed"     the first POOL_NOTE_ID_DIGITS of the ids of destroyed stores and replaced daemons, the latest first
  */
 #ifndef DISCOVERY_POOL_NOTE_H
@@ -10,6 +11,7 @@
 #include "mesh/discovery/catalog.h"
 
 #define POOL_NOTE_SUBJECT "pool"
+#define POOL_FIELDS_SUBJECT "pool fields"
 #define POOL_DESTROYED_SUBJECT "destroyed"
 #define POOL_NOTE_SIZE (ENTRY_NAME_MAX + 1)
 #define POOL_NOTE_ID_DIGITS 10
@@ -29,10 +31,14 @@ struct pool_note {
 	enum pool_standing standing;
 	uint64_t incoming; /* replicas that are being moved to this daemon */
 	char zone[ENTRY_HOST_MAX + 1];
+	/* Optional fields. */
+	uint64_t tombstones; /* a digest of those that the daemon has */
+	uint64_t requests_repair; /* 1: it is new, and is not ready until the absent hosts are replaced */
 };
 
 struct id pool_note_id(const struct id *peer, const char *subject);
 void pool_note_format(const struct pool_note *note, char out[POOL_NOTE_SIZE]);
+void pool_note_format_fields(const struct pool_note *note, char out[POOL_NOTE_SIZE]);
 bool pool_note_read(const struct card *card, struct pool_note *out); /* false: the node has no pool */
 uint64_t pool_note_incoming(const struct card *card); /* 0 if the node has no pool */
 

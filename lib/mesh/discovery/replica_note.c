@@ -45,6 +45,16 @@ bool replica_note_is_listed(const struct catalog *catalog, const struct id *stre
 	return false;
 }
 
+void replica_note_find_group(const struct catalog *catalog, const struct id *peer, const char *name, struct id *group)
+{
+	const struct catalog_peer *listed = catalog_find(catalog, peer);
+	struct replica_note note;
+	struct id stream;
+
+	if (listed && id_from_text(name, &stream) == OK && replica_note_read(&listed->entry->card, &stream, &note))
+		*group = note.group;
+}
+
 const char *replica_note_stream_name(const struct card *card, const struct id *stream)
 {
 	const char *name = card_name(card, stream);

@@ -22,6 +22,8 @@ void replica_note_text(const struct id *group, uint64_t term, char out[REPLICA_N
 bool replica_note_read(const struct card *card, const struct id *stream,
 	struct replica_note *out); /* false: it is no replica */
 bool replica_note_is_listed(const struct catalog *catalog, const struct id *stream); /* by any peer */
+/* Sets *group if the catalog lists that peer as a replica of the stream with this name. */
+void replica_note_find_group(const struct catalog *catalog, const struct id *peer, const char *name, struct id *group);
 /* Use it instead of card_name for streams: a full entry names only a replica's group. The result is borrowed; NULL: unknown. */
 const char *replica_note_stream_name(const struct card *card, const struct id *stream);
 

@@ -577,7 +577,8 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	tree_fini(&collection->suspects);
 	buffer_fini(&collection->waits);
 	collection->serial = collection->base_revision = collection->evictions = 0;
-	collection->is_cleared = false;
+	collection->is_cleared = collection->is_capacity_edited = false;
+	collection->capacity = collection->shape.capacity;
 	hold_idle(collection);
 }
 
@@ -601,8 +602,6 @@ static bool may_follow(const struct collection *self, const struct parts *parts)
 	if (self->holds.root != NULL || self->due.root != NULL)
 		return false;
 	if (judge(self, parts) != OUTCOME_DONE || (self->kind->single && count > 0))
-		return false;
-	if (self->shape.capacity > 0 && count >= self->shape.capacity)
 		return false;
 	return !(self->kind->mask & WITH_KEY) || count == 0 ||
 		bytes_compare(tree_entry_key(tree_at(&self->tree, count - 1)), parts->part[PART_KEY]) < 0;
@@ -708,7 +707,8 @@ static uint64_t count(const void *self)
 	.idle = staging_idle, .apply = apply, .query = query, .read = export_read, .read_end = export_read_end, .freeze = freeze, \
 	.forget = forget, .thaw = free_collection, .defragment = staging_defragment, .clear = clear, .count = count, \
 	.size = collection_size, .growth = collection_growth, .overhead = collection_overhead, .limit_pages = limit_pages, \
-	.figures = collection_figures, .acquires_lease = acquires_lease, .repack = staging_repack, .free = free_collection
+	.figures = collection_figures, .acquires_lease = acquires_lease, .repack = staging_repack, \
+	.configure = collection_configure, .describe = collection_describe, .free = free_collection
 
 static const struct state_ops ops = {
 	COMMON_OPS,
@@ -750,6 +750,7 @@ struct state collection_new(const struct collection_shape *shape)
 	ASSERT(shape->kind == COLLECTION_PQUEUE || shape->capacity == 0);
 	self->kind = kinds[shape->kind];
 	self->shape = *shape;
+	self->capacity = shape->capacity;
 	return (struct state){.ops = ops_of(shape->kind), .self = self};
 }
 
@@ -764,7 +765,6 @@ void collection_check(const struct state *state)
 	if (self->kind->mask & WITH_KEY)
 		tree_check_order(&self->tree);
 	ASSERT(!self->kind->single || tree_count(&self->tree) <= 1);
-	ASSERT(self->shape.capacity == 0 || tree_count(&self->tree) <= self->shape.capacity);
 	while ((entry = tree_next(&cursor)) != NULL) {
 		struct parts parts = collection_parts(self, entry);
 

@@ -31,7 +31,7 @@ enum part { PART_PRIORITY, PART_KEY, PART_VALUE, PARTS };
 struct collection_shape {
 	enum collection_kind kind;
 	enum type type[PARTS];           /* of the parts that the kind has; the rest is ignored */
-	uint64_t capacity;               /* pqueue: entries; 0: no bound. Others: 0 */
+	uint64_t capacity;               /* pqueue: entries, when it was founded; 0: no bound. Others: 0 */
 };
 
 const char *collection_kind_name(enum collection_kind kind);                                     /* "map" */

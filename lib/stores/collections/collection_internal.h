@@ -60,6 +60,8 @@ struct hold_clock {
 struct collection {
 	const struct kind *kind;
 	struct collection_shape shape;
+	uint64_t capacity;           /* in force; the content may exceed it; 0: none */
+	bool is_capacity_edited;
 	struct tree tree;            /* the content: key to value; pqueue: see pqueue.c; vec, cell, once: empty keys */
 	struct tree order;           /* pqueue: by priority, then key, without those that are held; others: empty */
 	struct tree holds;           /* key to struct hold: see lease.c; mostly empty */
@@ -189,6 +191,10 @@ struct id collection_hash(const void *self);
 uint64_t collection_size(const void *self);
 uint64_t collection_overhead(const void *self);
 uint64_t collection_growth(const void *self, struct bytes command, enum growth_method method);
+
+/* In collection_settings.c: operations of state.h. */
+bool collection_configure(void *self, const struct store_settings *edit);
+void collection_describe(const void *self, struct store_info *info);
 
 /* In staging.c. */
 uint64_t staging_size(const struct staging *staging);             /* as collection_size; 0 for NULL */

@@ -86,24 +86,13 @@ void lease_advance_time(struct buffer *out, uint64_t passed)
 	cbor_put_uint(out, passed);
 }
 
-static void put_take(struct buffer *out, const struct lease_take *take)
+void lease_claim(struct buffer *out, const struct lease_take *take, bool last_key)
 {
+	command_head(out, HOLD_CLAIM, 5);
 	cbor_put_id(out, &take->holder);
 	cbor_put_bool(out, take->highest);
 	cbor_put_uint(out, take->tries_max);
 	cbor_put_bytes(out, take->host);
-}
-
-void lease_take(struct buffer *out, const struct lease_take *take)
-{
-	command_head(out, HOLD_TAKE, 4);
-	put_take(out, take);
-}
-
-void lease_claim(struct buffer *out, const struct lease_take *take, bool last_key)
-{
-	command_head(out, HOLD_CLAIM, 5);
-	put_take(out, take);
 	cbor_put_bool(out, last_key);
 }
 

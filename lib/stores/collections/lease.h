@@ -37,7 +37,7 @@ enum lease_state {
 };
 
 enum lease_form {
-	LEASE_SINGLE,                 /* from lease_put or lease_take. The other forms are always LEASE_ACTIVE */
+	LEASE_SINGLE,                 /* from lease_put or HOLD_TAKE. The other forms are always LEASE_ACTIVE */
 	LEASE_CLAIMED,                /* from lease_claim */
 	LEASE_REVOKED,                /* a claim on a job that was changed or removed since */
 	LEASE_SHARED                  /* from lease_join */
@@ -93,15 +93,14 @@ void lease_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command)
 void lease_advance_time(struct buffer *out, uint64_t passed); /* leader only: commits the elapsed msec */
 
 /* pqueue: takes the job with the lowest or highest priority; the lowest key breaks ties. DONE with priority, key and value;
- * count: the attempt's number. NOTHING: no job is queued. LARGE: as for pqueue_take_min. */
+ * count: the attempt's number. NOTHING: no job is queued. */
 struct lease_take {
 	struct id holder;
 	bool highest;
 	uint32_t tries_max;
 	struct bytes host;
 };
-void lease_take(struct buffer *out, const struct lease_take *take);
-/* Like lease_take, but makes a claim. Never LARGE: a job that does not fit the result is left out, and
+/* Makes a claim. Never LARGE: a job that does not fit the result is left out, and
  * lease_get_claimed reads it. last_key: break ties at the highest priority by the highest key, as pqueue_take_max does.
  * With tries_max, a claim that expires without any renewal is no attempt, because its result may never have reached the worker.
  * So the worker must renew it before it starts the job. */

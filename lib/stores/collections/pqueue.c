@@ -209,23 +209,36 @@ struct result pqueue_found(const struct tree_entry *entry, uint64_t count)
 	};
 }
 
+enum queue_room pqueue_room(const struct call *call)
+{
+	const struct collection *self = call->self;
+	uint64_t count = tree_count(&self->tree);
+
+	/* Such a push was accepted while there was no capacity. Its result could not report a loss, so it precedes the edit. */
+	if (self->is_capacity_edited && !call->is_gated)
+		return QUEUE_HAS_ROOM;
+	if (self->capacity == 0 || count < self->capacity)
+		return QUEUE_HAS_ROOM;
+	return count == self->capacity ? QUEUE_IS_FULL : QUEUE_IS_OVERFULL;
+}
+
 enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const struct pqueue_job_state *state,
 	struct tree_entry **out)
 {
 	struct collection *self = call->self;
-	bool is_full = self->shape.capacity > 0 && tree_count(&self->tree) == self->shape.capacity;
+	enum queue_room room = pqueue_room(call);
 	struct buffer place = {0};
 	bool is_lowest;
 
 	*out = NULL;
-	if (!is_full || tree_get(&self->tree, parts->part[PART_KEY]) != NULL) {
+	if (room == QUEUE_HAS_ROOM || tree_get(&self->tree, parts->part[PART_KEY]) != NULL) {
 		*out = put(call, parts, state);
 		return *out != NULL ? PUSHED_OVER : PUSHED_NEW;
 	}
 	order_key(self, parts, &place);
 	is_lowest = tree_rank(&self->order, buffer_bytes(&place)) == 0;
 	buffer_fini(&place);
-	if (is_lowest)
+	if (is_lowest || room == QUEUE_IS_OVERFULL)
 		return PUSHED_NOT;
 	self->evictions += call->is_gated;
 	*out = take(call, tree_entry_key(pqueue_at(self, 0)));

@@ -18,7 +18,6 @@ struct pqueue_intake {
 	uint64_t conditions;
 	struct pqueue_report report;
 	struct buffer names;
-	bool has_mismatch;
 };
 
 /* ---- on the wire ---- */
@@ -56,13 +55,15 @@ bool pqueue_report_read(const struct result *result, struct pqueue_report *out)
 {
 	struct pqueue_report report = {.stored = result->count, .names = result->value[0]};
 	struct cbor in;
+	size_t numbers;
 
 	if (result->values != 2)
 		return false;
-	cbor_init_array(&in, result->value[1], 3);
+	numbers = cbor_init_list(&in, result->value[1], 4);
 	report.skipped = cbor_uint(&in);
 	report.evicted = cbor_uint(&in);
 	report.first_serial = cbor_uint(&in);
+	report.differing = numbers == 4 ? cbor_uint(&in) : 0;
 	if (cbor_end(&in) != OK)
 		return false;
 	*out = report;
@@ -76,14 +77,16 @@ static void answer_report(struct call *call, struct pqueue_intake *intake, uint6
 	struct result result = {.outcome = OUTCOME_DONE, .count = report->stored, .values = 2};
 	struct buffer numbers = {0};
 
-	if (report->stored == 0 && intake->has_mismatch)
+	if (report->stored == 0 && report->differing > 0)
 		result.outcome = OUTCOME_MISMATCH;
 	else if (report->stored == 0)
 		result.outcome = offered > report->skipped ? OUTCOME_FULL : OUTCOME_NOTHING;
-	cbor_put_array(&numbers, 3);
+	cbor_put_array(&numbers, report->differing > 0 ? 4 : 3);
 	cbor_put_uint(&numbers, report->skipped);
 	cbor_put_uint(&numbers, report->evicted);
 	cbor_put_uint(&numbers, report->first_serial);
+	if (report->differing > 0)
+		cbor_put_uint(&numbers, report->differing);
 	result.value[0] = buffer_bytes(&intake->names);
 	result.value[1] = buffer_bytes(&numbers);
 	ASSERT(result_fits(&result, STATE_RESULT_MAX));
@@ -104,7 +107,7 @@ static bool offer(struct call *call, struct pqueue_intake *intake, const struct 
 	const struct pqueue_job_state *state)
 {
 	const struct collection *self = call->self;
-	bool is_full = self->shape.capacity > 0 && tree_count(&self->tree) == self->shape.capacity;
+	bool is_full = pqueue_room(call) != QUEUE_HAS_ROOM;
 	const struct tree_entry *present = intake->conditions != 0 ? tree_get(&self->tree, parts->part[PART_KEY]) : NULL;
 	struct tree_entry *old;
 	enum pushed pushed;
@@ -115,7 +118,7 @@ static bool offer(struct call *call, struct pqueue_intake *intake, const struct 
 	}
 	if (present && (intake->conditions & PQUEUE_ABSENT_OR_EQUAL) &&
 		!collection_same_value(self, pqueue_parts(present).part[PART_VALUE], parts->part[PART_VALUE])) {
-		intake->has_mismatch = true;
+		intake->report.differing++;
 		return false;
 	}
 	if (is_full && !present && (intake->conditions & PQUEUE_NO_EVICT))
@@ -167,7 +170,7 @@ bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes comma
 
 	if (op != JOB_ADD && op != JOB_PUSH_WITH && !pqueue_is_push(op))
 		return false;
-	if (self->shape.capacity > 0)
+	if (self->capacity > 0)
 		return true;
 	if (!pqueue_is_push(op)) {
 		(void)cbor_uint(&in);

@@ -12,7 +12,7 @@
 
 #include "stores/collections/result.h"
 
-#define PQUEUE_NAMED_MAX 500      /* jobs that a report names; send no more jobs at once to a queue with a capacity */
+#define PQUEUE_NAMED_MAX 500      /* jobs that a report names; any queue may have been given a capacity */
 #define PQUEUE_NAME_SIZE_MAX 128  /* bytes; a report has only the start of a longer key */
 
 enum pqueue_condition {
@@ -37,9 +37,10 @@ struct pqueue_addition {
  */
 void pqueue_add(struct buffer *out, const struct pqueue_addition *addition);
 
-/* In a result: the count `stored`, and the values `names` and [skipped, evicted, first_serial]. */
+/* In a result: the count `stored`, and the values `names` and [skipped, evicted, first_serial], then `differing` unless 0. */
 struct pqueue_report {
 	uint64_t stored, skipped, evicted;   /* jobs */
+	uint64_t differing;                  /* jobs that PQUEUE_ABSENT_OR_EQUAL refused */
 	uint64_t first_serial;               /* of pqueue_add */
 	struct bytes names;                  /* a sequence of the evicted keys, then a batch's refused ones; borrowed */
 };

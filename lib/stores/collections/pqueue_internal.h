@@ -36,6 +36,10 @@ bool pqueue_is_push(uint64_t op);                       /* whether pqueue_push_w
 /* Reads a job of pqueue_job_put. Returns false at the end, or if the rest is malformed; walk->broken tells which. */
 bool pqueue_walk_job(struct walk *walk, struct parts *parts, struct pqueue_job_state *state);
 
+/* Above its capacity, a queue refuses new keys, and evicts nothing. */
+enum queue_room { QUEUE_HAS_ROOM, QUEUE_IS_FULL, QUEUE_IS_OVERFULL };
+enum queue_room pqueue_room(const struct call *call);
+
 enum pushed { PUSHED_NEW, PUSHED_OVER, PUSHED_NOT };
 /*
  * Pushes one entry. If the queue is full, a new key evicts the lowest entry, unless the new entry would itself be the

@@ -103,7 +103,7 @@ enum error pqueue_prepare(const void *self, const struct state_proposer *propose
 		return ERROR_BUSY;
 	if (takes_stamp(op))
 		pqueue_stamp(out, proposer->wall, command);
-	else if (pqueue_is_push(op) && queue->shape.capacity > 0)
+	else if (pqueue_is_push(op) && queue->capacity > 0)
 		pqueue_push_with(out, 0, command);
 	return OK;
 }

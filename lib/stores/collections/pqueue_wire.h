@@ -7,6 +7,7 @@
  * An entry is returned as three values: priority, key, value. Entries are ordered by priority, those of equal priority
  * by key. When a queue with a capacity is full, a new key evicts the lowest entry; if the new entry would itself be the
  * lowest, it is refused (FULL). An entry whose key is in the queue already is never refused and evicts nothing.
+ * Above a capacity that was lowered, every new key is refused.
  */
 #ifndef COLLECTIONS_PQUEUE_WIRE_H
 #define COLLECTIONS_PQUEUE_WIRE_H

@@ -25,7 +25,7 @@ struct staging {
 	struct staging_upload received;
 	bool is_committed;
 	struct blob *carry;  /* the start of an item that continues in the next part */
-	struct state hidden; /* a collection without a capacity or a staging area */
+	struct state hidden; /* a collection without a staging area */
 	msec expires_at;     /* leader only, not replicated; 0: the timeout has not started */
 };
 
@@ -85,12 +85,10 @@ enum staging_verdict staging_judge(enum collection_kind kind, const struct resul
 static struct staging *staging_new(const struct collection *self, const struct id *id, struct bytes carry)
 {
 	struct staging *staging = memory_new(sizeof *staging);
-	struct collection_shape shape = self->shape;
 
-	shape.capacity = 0; /* checked after each part, so that it has its own outcome */
 	staging->received.id = *id;
 	staging->carry = blob_copy(carry);
-	staging->hidden = collection_new(&shape);
+	staging->hidden = collection_new(&self->shape);
 	return staging;
 }
 
@@ -180,7 +178,7 @@ static enum outcome add_part(const struct collection *self, struct bytes part)
 	staging->expires_at = 0;
 	if (error != OK)
 		return OUTCOME_TYPE;
-	return self->shape.capacity > 0 && tree_count(&hidden->tree) > self->shape.capacity ? OUTCOME_FULL : OUTCOME_DONE;
+	return self->capacity > 0 && tree_count(&hidden->tree) > self->capacity ? OUTCOME_FULL : OUTCOME_DONE;
 }
 
 /* ---- replacing the content ---- */
@@ -256,12 +254,12 @@ static void replace_content(struct collection *self)
 	end_leases(hidden);
 	expiry_restart(hidden);
 	*self = *hidden;
-	self->shape = old.shape;
+	self->capacity = old.capacity;
+	self->is_capacity_edited = old.is_capacity_edited;
 	self->base_revision = revision_assign(&old);
 	self->serial = old.serial;
 	self->evictions = old.evictions;
 	self->staging = staging;
-	old.shape = hidden->shape;
 	old.staging = NULL;
 	*hidden = old;
 	empty_hidden(self);
@@ -309,7 +307,7 @@ static void part(struct call *call)
 		outcome = add_part(call->self, bytes);
 	if (outcome == OUTCOME_TYPE || outcome == OUTCOME_FULL)
 		close_staging(call->self); /* some items of the part were added */
-	call_outcome(call, outcome, outcome == OUTCOME_FULL ? call->self->shape.capacity : 0);
+	call_outcome(call, outcome, outcome == OUTCOME_FULL ? call->self->capacity : 0);
 }
 
 /* Returns OUTCOME_DONE if the staged content may replace the visible one. */
@@ -403,18 +401,6 @@ bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer 
 	return out->size > before;
 }
 
-/* The hidden items of a snapshot passed the checks of add_part, unless the snapshot is malformed. */
-static enum error add_hidden_item(struct collection *self, struct bytes item)
-{
-	struct collection *hidden = self->staging->hidden.self;
-	enum error error;
-
-	hidden->shape.capacity = self->shape.capacity;
-	error = collection_add_item(hidden, ITEMS_OF_BACKUP, item);
-	hidden->shape.capacity = 0;
-	return error;
-}
-
 enum error staging_add_item(void *self, struct bytes item)
 {
 	struct collection *collection = self;
@@ -425,7 +411,7 @@ enum error staging_add_item(void *self, struct bytes item)
 	struct cbor in;
 
 	if (collection->staging != NULL)
-		return add_hidden_item(collection, item);
+		return collection_add_item(collection->staging->hidden.self, ITEMS_OF_BACKUP, item);
 	error = collection_add_item(self, ITEMS_OF_SNAPSHOT, item);   /* it refuses a head, which has more elements */
 	if (error == OK)
 		return OK;

@@ -58,18 +58,7 @@ void lock_list_encode_note(const struct state *state, struct bytes command, cons
 	buffer_fini(&joined);
 }
 
-void lock_list_encode_query(struct buffer *out)
-{
-	cbor_put_array(out, 0);
-}
-
-void lock_list_encode_certified_query(struct buffer *out)
-{
-	cbor_put_array(out, 1);
-	cbor_put_bool(out, true);
-}
-
-void lock_list_encode_timed_query(bool has_notes, struct buffer *out)
+void lock_list_encode_query(bool has_notes, struct buffer *out)
 {
 	cbor_put_array(out, 2);
 	cbor_put_bool(out, has_notes);

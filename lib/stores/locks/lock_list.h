@@ -34,12 +34,8 @@ struct lock_listed {
 	uint64_t age; /* msec for which the server has seen this grant, at least 1; 0: unknown */
 };
 
-/* The query is an empty array. Its answer is an array with one item for each held lock. */
-void lock_list_encode_query(struct buffer *out);
-/* An item of the answer to [true] ends with the note, if there is one. */
-void lock_list_encode_certified_query(struct buffer *out);
-/* In the answer to [has_notes, true], each item has a note, which may be empty, and the age. */
-void lock_list_encode_timed_query(bool has_notes, struct buffer *out);
+/* The query is [has_notes, true]. Its answer has one item for each held lock. Without has_notes, notes are empty. */
+void lock_list_encode_query(bool has_notes, struct buffer *out);
 /*
  * The query [0] lists the locks in a grace period instead. In its items, `holder` is the expired holder
  * or zero, `token` is 0, and `age` is the length of the period.

@@ -554,7 +554,7 @@ static void set_time(void *self, msec now)
 		locks->started_at = now;
 }
 
-static void encode_list(const struct locks *locks, bool has_notes, bool has_ages, struct buffer *out)
+static void encode_list(const struct locks *locks, bool has_notes, struct buffer *out)
 {
 	size_t held = 0;
 
@@ -568,7 +568,7 @@ static void encode_list(const struct locks *locks, bool has_notes, bool has_ages
 		if (lock->count > 0)
 			lock_list_put(&(struct lock_listed){buffer_bytes(&lock->name), buffer_bytes(&lock->label),
 				lock->queue[0].id, lock->token, lock->count - 1,
-				bytes_of_text(has_notes ? lock->queue[0].note : ""), has_ages ? (uint64_t)age : 0}, out);
+				bytes_of_text(has_notes ? lock->queue[0].note : ""), (uint64_t)age}, out);
 	}
 }
 
@@ -607,10 +607,10 @@ static enum error query(const void *self, struct bytes query, struct buffer *ans
 		encode_graces(self, answer);
 		return OK;
 	}
-	size_t flags = cbor_init_list(&in, query, 2);
-	bool has_notes = flags >= 1 && cbor_bool(&in), has_ages = flags == 2 && cbor_bool(&in);
-	if (cbor_end(&in) == OK) {
-		encode_list(self, has_notes, has_ages, answer);
+	cbor_init_array(&in, query, 2);
+	bool has_notes = cbor_bool(&in);
+	if (cbor_bool(&in) && cbor_end(&in) == OK) {
+		encode_list(self, has_notes, answer);
 		return OK;
 	}
 	cbor_init_array(&in, query, 2);

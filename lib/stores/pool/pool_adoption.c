@@ -1,6 +1,8 @@
 /* pool_adoption.c - see pool_adoption.h. */
 #include "stores/pool/pool_adoption.h"
 
+#include <stdio.h>
+
 /* Each registry derives the same number, so that one directory never gets two records. */
 static uint64_t generation_of(const struct registry *registry, const struct pool_served *served)
 {
@@ -22,6 +24,21 @@ static bool is_up_in_pool(const struct pool_view *view, const struct id *peer)
 		if (id_equal(&view->candidate[i].peer, peer))
 			return view->candidate[i].obstacle != OBSTACLE_DOWN;
 	return false;
+}
+
+void pool_adoption_add_host(struct pool_served *served, const struct id *peer, const char *name)
+{
+	for (size_t i = 0; i < served->hosts && i < POOL_HOSTS_MAX; i++)
+		if (id_equal(&served->host[i].peer, peer))
+			return;
+	if (served->hosts++ >= POOL_HOSTS_MAX)
+		return;
+	struct pool_host *host = &served->host[served->hosts - 1];
+
+	host->peer = *peer;
+	snprintf(host->name, sizeof host->name, "%s", name);
+	if (name[0] == '\0')
+		id_format_short(peer, host->name);
 }
 
 enum pool_verdict pool_adoption_plan(const struct registry *registry, const struct pool_view *view,

@@ -9,6 +9,8 @@
 
 #include "stores/pool/pool_request.h"
 
+/* Counts each daemon once. name: empty if it is unknown. */
+void pool_adoption_add_host(struct pool_served *served, const struct id *peer, const char *name);
 /* *out is valid with POOL_NEEDS_CHANGE, when the caller writes it, and with POOL_AWAITS_MEMBERS. */
 enum pool_verdict pool_adoption_plan(const struct registry *registry, const struct pool_view *view,
 	const struct pool_served *served, struct pool_record *out);

@@ -5,8 +5,6 @@
 
 #include "core/base/memory.h"
 
-#define REPLICAS_DEFAULT 3
-
 struct plan_rank {
 	size_t in_zone; /* replicas of the new store */
 	size_t on_host; /* replicas of all stores */
@@ -33,7 +31,7 @@ uint8_t pool_plan_default_replicas(const struct pool_candidate *candidate, size_
 
 	for (size_t i = 0; i < count; i++)
 		hosts += !repeats_name(candidate, i, false);
-	return hosts >= REPLICAS_DEFAULT || expect >= REPLICAS_DEFAULT ? REPLICAS_DEFAULT : 1;
+	return hosts >= POOL_REPLICAS_DEFAULT || expect >= POOL_REPLICAS_DEFAULT ? POOL_REPLICAS_DEFAULT : 1;
 }
 
 static void count_replicas(const struct registry *registry, const struct pool_candidate *candidate, size_t count,

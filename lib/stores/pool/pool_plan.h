@@ -2,7 +2,10 @@
 #ifndef POOL_POOL_PLAN_H
 #define POOL_POOL_PLAN_H
 
+#include "stores/pool/pool_reports.h"
 #include "stores/pool/registry.h"
+
+#define POOL_REPLICAS_DEFAULT 3
 
 /* Why a daemon gets no replica of a store. Answers carry these numbers. */
 enum pool_obstacle {
@@ -24,6 +27,8 @@ struct pool_candidate {
 	uint64_t run;
 	uint64_t free_disk; /* bytes */
 	enum pool_obstacle obstacle;
+	bool requests_repair; /* see pool_rollout.h */
+	const struct pool_reports *reports; /* borrowed; NULL: it is down, or runs 0.7 */
 };
 
 struct pool_census {

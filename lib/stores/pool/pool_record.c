@@ -4,12 +4,31 @@
 #include <string.h>
 
 #include "core/base/text.h"
-#include "core/wire/cbor.h"
+#include "core/wire/fields.h"
 #include "stores/collections/collection.h"
+#include "stores/pool/pool_settings.h"
 
-#define SPEC_FIELDS 11
-#define RECORD_FIELDS 5
-#define HOST_FIELDS 6
+#define SPEC_FIELDS 11U
+#define RECORD_FIELDS 5U
+#define HOST_FIELDS 6U
+#define DIGEST_UNFOUNDED 1
+
+static const struct field_row spec_fields[] = {
+	FIELDS_END,
+};
+
+static const struct field_row host_fields[] = {
+	FIELDS_END,
+};
+
+static const struct field_row record_fields[] = {
+	FIELD_NUMBER(1, struct pool_record, destruction, DESTRUCTION_OF_UNUSED),
+	FIELD_BYTES(10, struct pool_record, history),
+	FIELD_NUMBER(11, struct pool_record, index, UINT64_MAX),
+	FIELD_NUMBER(12, struct pool_record, capacity, UINT64_MAX),
+	FIELD_NUMBER(20, struct pool_record, has_default_replicas, 1),
+	FIELDS_END,
+};
 
 static void get_text(struct cbor *in, char *out, size_t size)
 {
@@ -23,7 +42,7 @@ static void get_text(struct cbor *in, char *out, size_t size)
 
 void pool_spec_put(struct buffer *out, const struct pool_spec *spec)
 {
-	cbor_put_array(out, SPEC_FIELDS);
+	cbor_put_array(out, SPEC_FIELDS + fields_are_set(spec_fields, spec));
 	cbor_put_text(out, bytes_of_text(spec->kind));
 	cbor_put_text(out, bytes_of_text(spec->name));
 	cbor_put_text(out, bytes_of_text(spec->types));
@@ -35,23 +54,26 @@ void pool_spec_put(struct buffer *out, const struct pool_spec *spec)
 	cbor_put_uint(out, spec->attempts);
 	cbor_put_uint(out, spec->replicas);
 	cbor_put_text(out, bytes_of_text(spec->tag));
+	fields_put(out, spec_fields, spec);
 }
 
 void pool_spec_get(struct cbor *in, struct pool_spec *out)
 {
+	size_t left = cbor_array(in, SPEC_FIELDS + 1) - SPEC_FIELDS;
+
 	*out = (struct pool_spec){0};
-	cbor_array_of(in, SPEC_FIELDS);
 	get_text(in, out->kind, sizeof out->kind);
 	get_text(in, out->name, sizeof out->name);
 	get_text(in, out->types, sizeof out->types);
 	out->capacity = cbor_uint(in);
 	out->quota = cbor_uint(in);
-	out->timing = (enum pool_timing)cbor_uint_up_to(in, TIMING_WAN);
+	out->timing = (enum store_timing)cbor_uint_up_to(in, STORE_TIMING_WAN);
 	out->keep_bytes = cbor_uint(in);
 	out->keep_age = (msec)cbor_uint_up_to(in, MSEC_NEVER);
 	out->attempts = cbor_uint(in);
 	out->replicas = (uint8_t)cbor_uint_up_to(in, POOL_REPLICAS_MAX);
 	get_text(in, out->tag, sizeof out->tag);
+	fields_get(in, left, spec_fields, out);
 }
 
 static bool has_valid_options(const struct pool_spec *spec)
@@ -73,40 +95,44 @@ bool pool_spec_is_valid(const struct pool_spec *spec)
 		has_valid_options(spec);
 }
 
+struct id pool_spec_key(const struct pool_spec *spec)
+{
+	struct id kind = id_hash(bytes_of_text(spec->kind)), name;
+
+	if (strcmp(spec->kind, "stream") != 0 || id_from_text(spec->name, &name) != OK)
+		name = id_hash(bytes_of_text(spec->name));
+	return id_derive(&kind, bytes_of(name.byte, ID_SIZE));
+}
+
 bool pool_spec_same_name(const struct pool_spec *a, const struct pool_spec *b)
 {
-	return strcmp(a->name, b->name) == 0 && strcmp(a->kind, b->kind) == 0;
+	if (strcmp(a->kind, b->kind) != 0)
+		return false;
+	if (strlen(a->name) != 2 * ID_SIZE && strlen(b->name) != 2 * ID_SIZE) /* saves the hashes */
+		return strcmp(a->name, b->name) == 0;
+	const struct id first = pool_spec_key(a), second = pool_spec_key(b);
+
+	return id_equal(&first, &second);
 }
 
 const char *pool_spec_difference(const struct pool_spec *wanted, const struct pool_spec *present)
 {
-	if (strcmp(wanted->types, present->types) != 0)
-		return "types";
-	if (wanted->capacity != present->capacity)
-		return "capacity";
-	if (wanted->quota != present->quota)
-		return "quota";
-	if (wanted->timing != present->timing)
-		return wanted->timing == TIMING_LAN || present->timing == TIMING_LAN ? "lan" : "wan";
-	if (wanted->keep_bytes != present->keep_bytes || wanted->keep_age != present->keep_age)
-		return "keep";
-	if (wanted->attempts != present->attempts)
-		return "retry";
-	if (wanted->replicas != 0 && wanted->replicas != present->replicas)
-		return "replicas";
-	return strcmp(wanted->tag, present->tag) != 0 ? "on" : NULL;
+	const struct store_settings a = pool_settings_from_spec(wanted), b = pool_settings_from_spec(present);
+	const uint32_t differences = store_settings_differences(&a, &b);
+
+	return differences != 0 ? setting_rows[__builtin_ctz(differences)].name : NULL;
 }
 
 void pool_record_encode(const struct pool_record *record, struct buffer *out)
 {
-	cbor_put_array(out, RECORD_FIELDS + record->is_adopted);
+	cbor_put_array(out, RECORD_FIELDS + record->is_adopted + fields_are_set(record_fields, record));
 	cbor_put_uint(out, record->generation);
 	pool_spec_put(out, &record->spec);
 	cbor_put_uint(out, record->phase);
 	cbor_put_uint(out, (uint64_t)record->changed_at);
 	cbor_put_array(out, record->hosts);
 	for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++) {
-		cbor_put_array(out, HOST_FIELDS + record->is_adopted);
+		cbor_put_array(out, HOST_FIELDS + record->is_adopted + fields_are_set(host_fields, host));
 		cbor_put_id(out, &host->peer);
 		cbor_put_text(out, bytes_of_text(host->name));
 		cbor_put_uint(out, host->run);
@@ -115,38 +141,60 @@ void pool_record_encode(const struct pool_record *record, struct buffer *out)
 		cbor_put_uint(out, host->voters.count);
 		if (record->is_adopted)
 			cbor_put_uint(out, host->line);
+		fields_put(out, host_fields, host);
 	}
 	if (record->is_adopted)
 		cbor_put_bool(out, true);
+	fields_put(out, record_fields, record);
+}
+
+/* Returns whether the host has the item `line`. */
+static bool get_host(struct cbor *in, struct pool_host *host)
+{
+	size_t left = cbor_array(in, HOST_FIELDS + 2) - HOST_FIELDS;
+
+	host->peer = cbor_id(in);
+	get_text(in, host->name, sizeof host->name);
+	host->run = cbor_uint(in);
+	host->state = (enum pool_host_state)cbor_uint_up_to(in, POOL_HOST_LEAVING);
+	host->voters.digest = cbor_uint(in);
+	host->voters.count = (uint8_t)cbor_uint_up_to(in, VOTERS_MAX);
+	bool has_line = left > 0 && cbor_peek(in) == CBOR_UINT;
+
+	if (has_line)
+		host->line = (enum pool_line)cbor_uint_up_to(in, LINE_IN_FORCE);
+	fields_get(in, left - has_line, host_fields, host);
+	return has_line;
 }
 
 enum error pool_record_decode(struct bytes encoded, struct pool_record *out)
 {
 	struct cbor in;
+	size_t left = cbor_init_list(&in, encoded, RECORD_FIELDS + 2) - RECORD_FIELDS, lines = 0;
 
 	*out = (struct pool_record){0};
-	out->is_adopted = cbor_init_list(&in, encoded, RECORD_FIELDS + 1) > RECORD_FIELDS;
 	out->generation = cbor_uint(&in);
 	pool_spec_get(&in, &out->spec);
 	out->phase = (enum pool_phase)cbor_uint_up_to(&in, POOL_DESTROYING);
 	out->changed_at = (msec)cbor_uint_up_to(&in, INT64_MAX / 2);
 	out->hosts = cbor_array(&in, POOL_HOSTS_MAX);
-	for (struct pool_host *host = out->host; host < out->host + out->hosts; host++) {
-		cbor_array_of(&in, HOST_FIELDS + out->is_adopted);
-		host->peer = cbor_id(&in);
-		get_text(&in, host->name, sizeof host->name);
-		host->run = cbor_uint(&in);
-		host->state = (enum pool_host_state)cbor_uint_up_to(&in, POOL_HOST_LEAVING);
-		host->voters.digest = cbor_uint(&in);
-		host->voters.count = (uint8_t)cbor_uint_up_to(&in, VOTERS_MAX);
-		if (out->is_adopted)
-			host->line = (enum pool_line)cbor_uint_up_to(&in, LINE_IN_FORCE);
-	}
-	if (out->is_adopted && !cbor_bool(&in))
+	for (size_t i = 0; i < out->hosts; i++)
+		lines += get_host(&in, &out->host[i]);
+	out->is_adopted = left > 0 && cbor_peek(&in) == CBOR_BOOL;
+	if (out->is_adopted ? !cbor_bool(&in) || lines < out->hosts : lines > 0)
 		cbor_fail(&in);
+	fields_get(&in, left - out->is_adopted, record_fields, out);
 	if (cbor_end(&in) != OK || out->generation == 0 || out->spec.replicas == 0 || !pool_spec_is_valid(&out->spec))
 		return ERROR_MALFORMED;
 	return OK;
+}
+
+bool pool_record_has_fields(const struct pool_record *record)
+{
+	for (size_t i = 0; i < record->hosts; i++)
+		if (fields_are_set(host_fields, &record->host[i]))
+			return true;
+	return fields_are_set(record_fields, record) || fields_are_set(spec_fields, &record->spec);
 }
 
 size_t pool_record_find(const struct pool_record *record, const struct id *peer)
@@ -195,12 +243,23 @@ bool pool_record_is_moving(const struct pool_record *record)
 	return record->hosts != record->spec.replicas || pool_record_count(record, POOL_HOST_LISTED) != record->hosts;
 }
 
+static bool are_all_founders(const struct pool_record *record, struct pool_voters voters)
+{
+	for (size_t i = 0; i < record->hosts; i++)
+		if (record->host[i].run == 0)
+			return false;
+	return voters.count == record->hosts;
+}
+
+/* A founder without a history has stored no later voters than the first ones. */
 static size_t count_agreeing(const struct pool_record *record, struct pool_voters voters)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < record->hosts; i++)
-		count += record->host[i].state == POOL_HOST_DELETED && record->host[i].voters.digest == voters.digest;
+	for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++)
+		count += host->state == POOL_HOST_DELETED &&
+			(host->voters.digest == voters.digest ||
+				(host->voters.digest == DIGEST_UNFOUNDED && are_all_founders(record, voters)));
 	return count;
 }
 
@@ -228,4 +287,9 @@ struct pool_voters pool_voters_of(const struct configuration *latest, const stru
 
 	buffer_fini(&encoded);
 	return (struct pool_voters){bytes_get_be64(hash.byte), latest->incoming.count};
+}
+
+struct pool_voters pool_voters_unfounded(const struct pool_record *record)
+{
+	return (struct pool_voters){DIGEST_UNFOUNDED, (uint8_t)record->hosts};
 }

@@ -5,6 +5,8 @@
  *      host   = [peer, host name, run, state, voters digest, voters count], and `line` if the store was adopted
  *      spec   = [kind, name, types, capacity, quota, timing, keep bytes, keep age, attempts, replicas, tag]
  *
+ * Each of the three may end with optional fields (core/wire/fields.h). 0.7 rejects them, so see registry_is_upgraded.
+ *
  *      FOUNDING --- its leader ---> LIVE <--- it has data --- CHECKING
  *          |                         |  \--- destroy ----------^  |
  *          |                         v                            | it is unused, and has refused later writes
@@ -14,6 +16,7 @@
 #define POOL_POOL_RECORD_H
 
 #include "consensus/raft/member.h"
+#include "consensus/state/store_settings.h"
 #include "core/base/error.h"
 #include "core/base/time.h"
 #include "core/wire/limits.h"
@@ -24,8 +27,6 @@
 
 struct cbor;
 
-enum pool_timing { TIMING_DEFAULT, TIMING_LAN, TIMING_WAN };
-
 /* What `create` requests. */
 struct pool_spec {
 	char kind[8]; /* "stream", or the name of a collection */
@@ -33,7 +34,7 @@ struct pool_spec {
 	char types[24]; /* of a collection, with every part: "str:u64" */
 	uint64_t capacity; /* entries of a queue; 0: no limit */
 	uint64_t quota; /* bytes of a collection; 0: no limit */
-	enum pool_timing timing;
+	enum store_timing timing;
 	uint64_t keep_bytes, attempts; /* of a stream; keep_bytes is UINT64_MAX without a limit */
 	msec keep_age; /* likewise; MSEC_NEVER: no limit */
 	uint8_t replicas; /* 1, 3 or 5; in a request, 0 selects the default */
@@ -41,6 +42,9 @@ struct pool_spec {
 };
 
 enum pool_phase { POOL_FOUNDING, POOL_LIVE, POOL_CHECKING, POOL_DESTROYING };
+
+/* A record or tombstone of 0.7 counts as forced. */
+enum pool_destruction { DESTRUCTION_FORCED, DESTRUCTION_OF_UNUSED };
 
 enum pool_host_state {
 	POOL_HOST_LISTED,
@@ -80,17 +84,25 @@ struct pool_record {
 	msec changed_at; /* wall clock: when the phase began */
 	size_t hosts;
 	struct pool_host host[POOL_HOSTS_MAX];
+	/* Optional fields. */
+	enum pool_destruction destruction; /* with POOL_DESTROYING */
+	struct id history; /* of the store's leader, when it last copied its settings; see pool_log.h */
+	uint64_t index; /* which that history had committed then */
+	uint64_t capacity; /* in force at that index; the spec has the founding one */
+	bool has_default_replicas; /* no --replicas was given, so a single replica grows to three when they fit */
 };
 
 void pool_spec_put(struct buffer *out, const struct pool_spec *spec);
 void pool_spec_get(struct cbor *in, struct pool_spec *out); /* checks only the sizes; see pool_spec_is_valid */
 bool pool_spec_is_valid(const struct pool_spec *spec); /* a daemon can open such a store */
-bool pool_spec_same_name(const struct pool_spec *a, const struct pool_spec *b); /* and kind */
-/* Returns the long name of the first option in which a request differs from a store, or NULL. */
+struct id pool_spec_key(const struct pool_spec *spec); /* of its kind and name; the id of a stream is another spelling */
+bool pool_spec_same_name(const struct pool_spec *a, const struct pool_spec *b); /* whether those keys are equal */
+/* Returns the name of the first setting in which a request differs from a store, or NULL. */
 const char *pool_spec_difference(const struct pool_spec *wanted, const struct pool_spec *present);
 
 void pool_record_encode(const struct pool_record *record, struct buffer *out); /* appends */
 MUST_CHECK enum error pool_record_decode(struct bytes encoded, struct pool_record *out); /* ERROR_MALFORMED */
+bool pool_record_has_fields(const struct pool_record *record); /* optional ones, also in its spec or a host */
 size_t pool_record_find(const struct pool_record *record, const struct id *peer); /* record->hosts: it is not listed */
 bool pool_host_stays(const struct pool_host *host); /* it is LISTED or JOINING */
 size_t pool_record_count(const struct pool_record *record, enum pool_host_state state);
@@ -102,5 +114,7 @@ bool pool_record_is_moving(const struct pool_record *record); /* it does not hav
 bool pool_record_is_destroyed(const struct pool_record *record);
 
 struct pool_voters pool_voters_of(const struct configuration *latest, const struct member *self);
+/* For a founder that has never had a history. The first voters of a store are all its founders. */
+struct pool_voters pool_voters_unfounded(const struct pool_record *record);
 
 #endif

@@ -3,39 +3,56 @@
 
 #include <string.h>
 
-#include "core/wire/cbor.h"
+#include "core/wire/fields.h"
 #include "stores/pool/pool_adoption.h"
+#include "stores/pool/pool_edit.h"
 #include "stores/pool/pool_moves.h"
+
+#define REQUEST_FIELDS 4U
+#define ANSWER_FIELDS 4U
 
 /* ---- encoding ---- */
 
+static const struct field_row request_fields[] = {
+	FIELD_NUMBER(10, struct pool_request, edited, UINT32_MAX),
+	FIELD_NUMBER(11, struct pool_request, edit_index, UINT64_MAX),
+	FIELDS_END,
+};
+
+static const struct field_row answer_fields[] = {
+	FIELDS_END,
+};
+
 void pool_request_encode(const struct pool_request *request, struct buffer *out)
 {
-	cbor_put_array(out, 4);
+	cbor_put_array(out, REQUEST_FIELDS + fields_are_set(request_fields, request));
 	cbor_put_uint(out, request->verb);
 	pool_spec_put(out, &request->spec);
 	cbor_put_uint(out, request->generation);
 	cbor_put_id(out, &request->peer);
+	fields_put(out, request_fields, request);
 }
 
 enum error pool_request_decode(struct bytes encoded, struct pool_request *out)
 {
 	struct cbor in;
+	size_t left = cbor_init_list(&in, encoded, REQUEST_FIELDS + 1) - REQUEST_FIELDS;
 
-	cbor_init_array(&in, encoded, 4);
+	*out = (struct pool_request){0};
 	out->verb = (enum pool_verb)cbor_uint_up_to(&in, POOL_ADOPT);
 	pool_spec_get(&in, &out->spec);
 	out->generation = cbor_uint(&in);
 	out->peer = cbor_id(&in);
+	fields_get(&in, left, request_fields, out);
 	if (cbor_end(&in) != OK || out->verb < POOL_CREATE || (out->verb == POOL_CREATE && !pool_spec_is_valid(&out->spec)) ||
-		(out->verb == POOL_SCALE && out->spec.replicas % 2 == 0))
+		(out->verb == POOL_SCALE && out->spec.replicas % 2 == 0 && (out->spec.replicas != 0 || out->edited == 0)))
 		return ERROR_MALFORMED;
 	return OK;
 }
 
 void pool_answer_encode(const struct pool_answer *answer, struct buffer *out)
 {
-	cbor_put_array(out, 4);
+	cbor_put_array(out, ANSWER_FIELDS + fields_are_set(answer_fields, answer));
 	cbor_put_uint(out, answer->verdict);
 	cbor_put_uint(out, answer->census.replicas);
 	cbor_put_array(out, POOL_OBSTACLES);
@@ -48,22 +65,24 @@ void pool_answer_encode(const struct pool_answer *answer, struct buffer *out)
 		pool_record_encode(&answer->record[i], &record);
 		cbor_put_buffer(out, &record);
 	}
+	fields_put(out, answer_fields, answer);
 }
 
 static size_t records_needed(enum pool_verdict verdict)
 {
 	if (verdict == POOL_IS_AMBIGUOUS)
 		return 2;
-	return verdict == POOL_FOUND || verdict == POOL_DIFFERS || verdict == POOL_HOST_IS_DOWN ||
+	return verdict == POOL_FOUND || verdict == POOL_DIFFERS || verdict == POOL_HOST_IS_DOWN || verdict == POOL_NEEDS_EDIT ||
 		(verdict >= POOL_AWAITS_FOUNDERS && verdict <= POOL_AWAITS_MOVES);
 }
 
 enum error pool_answer_decode(struct bytes encoded, struct pool_answer *out)
 {
 	struct cbor in;
+	size_t left = cbor_init_list(&in, encoded, ANSWER_FIELDS + 1) - ANSWER_FIELDS;
 
-	cbor_init_array(&in, encoded, 4);
-	out->verdict = (enum pool_verdict)cbor_uint_up_to(&in, POOL_IS_UNFOUNDED);
+	memset(out, 0, sizeof *out);
+	out->verdict = (enum pool_verdict)cbor_uint_up_to(&in, POOL_NOT_EMPTY - 1);
 	out->census.replicas = (uint8_t)cbor_uint_up_to(&in, POOL_REPLICAS_MAX);
 	cbor_array_of(&in, POOL_OBSTACLES);
 	for (size_t i = 0; i < POOL_OBSTACLES; i++)
@@ -72,6 +91,7 @@ enum error pool_answer_decode(struct bytes encoded, struct pool_answer *out)
 	for (size_t i = 0; i < out->records; i++)
 		if (pool_record_decode(cbor_bytes(&in), &out->record[i]) != OK)
 			cbor_fail(&in);
+	fields_get(&in, left, answer_fields, out);
 	return out->records < records_needed(out->verdict) ? ERROR_MALFORMED : cbor_end(&in);
 }
 
@@ -132,6 +152,7 @@ static enum pool_verdict decide_create(const struct registry *registry, const st
 		return judge_existing(spec, answer);
 	if (view->name_use != NAME_IS_FREE)
 		return judge_absent(view, POOL_NEEDS_CHANGE);
+	record.has_default_replicas = spec->replicas == 0 && registry_is_upgraded(registry);
 	if (record.spec.replicas == 0)
 		record.spec.replicas = pool_plan_default_replicas(view->candidate, view->count, view->expect);
 	if (!pool_plan(registry, view->candidate, view->count, &record, &answer->census))
@@ -159,6 +180,14 @@ static enum pool_verdict decide_adoption(const struct registry *registry, const 
 		served.state = SERVED_ELSEWHERE;
 	if (served.state == SERVED_ELSEWHERE && view->name_use == NAME_IS_PLACED)
 		return POOL_AWAITS_RECORD;
+	if (served.unconfirmed) {
+		struct pool_record record = *served.unconfirmed;
+
+		record.phase = POOL_LIVE;
+		record.changed_at = view->wall;
+		registry_put(changes, registry, &record, IF_NONE_ADDED);
+		return POOL_NEEDS_CHANGE;
+	}
 	enum pool_verdict verdict = pool_adoption_plan(registry, view, &served, &answer->record[0]);
 
 	answer->records = verdict == POOL_AWAITS_MEMBERS;
@@ -167,20 +196,21 @@ static enum pool_verdict decide_adoption(const struct registry *registry, const 
 	return verdict;
 }
 
-static enum pool_verdict decide_scale(const struct registry *registry, uint8_t replicas, struct pool_answer *answer,
-	struct registry_changes *changes)
+static enum pool_verdict decide_scale(const struct registry *registry, const struct pool_request *request,
+	struct pool_answer *answer, struct registry_changes *changes)
 {
 	struct pool_record record = answer->record[0];
+	uint8_t replicas = request->spec.replicas;
 
 	if (record.phase != POOL_LIVE)
 		return record.phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_AWAITS_FOUNDERS;
+	if (registry_is_upgraded(registry) || request->edited != 0 || request->edit_index != 0)
+		return pool_edit_decide(registry, request, answer);
 	if (record.spec.replicas == replicas)
 		return pool_record_is_moving(&record) ? POOL_AWAITS_MOVES : POOL_DONE;
 	record.spec.replicas = replicas;
-	if (move_count_targets(registry, &record, &answer->census) + pool_record_count_staying(&record) < replicas) {
-		answer->census.daemons[OBSTACLE_NONE] += pool_record_count_staying(&record);
+	if (!pool_edit_has_hosts(registry, &record, record.spec.tag, &answer->census))
 		return POOL_LACKS_HOSTS;
-	}
 	registry_put(changes, registry, &record, IF_UNCHANGED);
 	return POOL_NEEDS_CHANGE;
 }
@@ -201,7 +231,8 @@ static enum pool_verdict decide_change(const struct registry *registry, const st
 		return request->verb == POOL_SCALE ? POOL_NOT_FOUND : POOL_DONE;
 	if (!registry_get(registry, request->generation, &record))
 		return POOL_AWAITS_RECORD;
-	if (!pool_spec_same_name(&record.spec, &request->spec)) /* the client's permission was checked for that name */
+	/* The client's permission was checked for that text, so another spelling of the name does not count. */
+	if (strcmp(record.spec.kind, request->spec.kind) != 0 || strcmp(record.spec.name, request->spec.name) != 0)
 		return POOL_NOT_FOUND;
 	answer->record[answer->records++] = record;
 	if (record.phase == POOL_DESTROYING)
@@ -211,7 +242,7 @@ static enum pool_verdict decide_change(const struct registry *registry, const st
 			record.spec.replicas != request->spec.replicas))
 		return POOL_AWAITS_LINES;
 	if (request->verb == POOL_SCALE)
-		return decide_scale(registry, request->spec.replicas, answer, changes);
+		return decide_scale(registry, request, answer, changes);
 	if (request->verb == POOL_DESTROY && record.phase != POOL_LIVE)
 		return record.phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_IS_UNFOUNDED;
 	record.phase = request->verb == POOL_DESTROY ? POOL_CHECKING : POOL_DESTROYING;
@@ -304,8 +335,7 @@ void pool_request_decide(const struct registry *registry, const struct pool_requ
 {
 	struct pool_view view;
 
-	answer->records = 0;
-	answer->census = (struct pool_census){0};
+	memset(answer, 0, sizeof *answer);
 	if (request->verb == POOL_LIST) {
 		find_records(registry, NULL, registry_rank(registry, request->generation), answer);
 		answer->verdict = answer->records == POOL_ANSWER_RECORDS ? POOL_FOUND : POOL_DONE;

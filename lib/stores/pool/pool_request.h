@@ -6,10 +6,13 @@
  *
  *      request = [verb, spec, generation, peer]
  *      answer  = [verdict, replicas, [daemons for each obstacle...], [record...]]
+ *
+ * Each may end with optional fields (core/wire/fields.h), which 0.7 rejects.
  */
 #ifndef POOL_POOL_REQUEST_H
 #define POOL_POOL_REQUEST_H
 
+#include "consensus/state/store_settings.h"
 #include "stores/pool/pool_plan.h"
 
 #define POOL_ANSWER_RECORDS 32
@@ -20,7 +23,7 @@ enum pool_verb {
 	POOL_DESTROY_FORCED, /* likewise */
 	POOL_REMOVE_HOST, /* peer */
 	POOL_LIST, /* generation: the lowest one to list */
-	POOL_SCALE, /* like POOL_DESTROY, with the replicas of the spec */
+	POOL_SCALE, /* like POOL_DESTROY, with the replicas of the spec; after the upgrade, see pool_edit.h */
 	POOL_REBALANCE,
 	POOL_ADOPT /* the kind, name and any types of the spec */
 };
@@ -30,6 +33,9 @@ struct pool_request {
 	struct pool_spec spec;
 	uint64_t generation;
 	struct id peer;
+	/* Optional fields, of POOL_SCALE. */
+	uint32_t edited; /* SETTING_BIT of all that the edit names; 0: only the replicas */
+	uint64_t edit_index; /* in the store's log; 0: the store has not been edited yet */
 };
 
 enum pool_verdict {
@@ -56,7 +62,9 @@ enum pool_verdict {
 	POOL_HOST_IS_DOWN, /* all other stores are balanced */
 	POOL_NOT_ADOPTABLE,
 	POOL_IS_UNFOUNDED, /* no leader can tell whether the store is empty */
+	POOL_NEEDS_EDIT, /* the store's log owns its settings */
 	POOL_NOT_EMPTY, /* only pool_progress_on_answer returns this */
+	POOL_IS_SUPERSEDED, /* a later edit has changed the replicas; only pool_call_on_answer returns this */
 	POOL_VERDICTS
 };
 
@@ -90,6 +98,7 @@ struct pool_served {
 	msec created; /* the time in the id of its history */
 	size_t hosts; /* its members without readers; it may exceed POOL_HOSTS_MAX */
 	struct pool_host host[POOL_HOSTS_MAX]; /* only their keys and names */
+	const struct pool_record *unconfirmed; /* see pool_agent_find_unconfirmed */
 };
 
 struct pool_planner {
@@ -113,6 +122,7 @@ void pool_request_decide(const struct registry *registry, const struct pool_requ
 struct pool_progress {
 	struct pool_request request;
 	enum { PROGRESS_UNSENT, PROGRESS_UNKNOWN, PROGRESS_APPLIED } change; /* what its proposals have achieved */
+	struct store_settings compared; /* POOL_CREATE: those that an existing store must have; see pool_call.h */
 };
 
 /* Returns the verdict that the client acts on. With POOL_FOUND, it has taken the generation, and must repeat the query. */

@@ -3,10 +3,14 @@
 
 #include <string.h>
 
+#include "stores/pool/pool_log.h"
+#include "stores/pool/pool_trust.h"
+
 static enum pool_action set_phase(const struct step_input *input, enum pool_phase phase, struct pool_record *next)
 {
 	next->phase = phase;
 	next->changed_at = input->time;
+	next->destruction = phase == POOL_DESTROYING ? input->destruction : DESTRUCTION_FORCED;
 	return ACTION_WRITE;
 }
 
@@ -36,13 +40,15 @@ static enum pool_action step_destroyed(const struct step_input *input, struct po
 	return pool_record_is_destroyed(next) ? ACTION_BURY : action;
 }
 
+/* A destruction that has lost its record can only continue with a new one, and a closed store has no leader to write it. */
 static enum pool_action step_unregistered(const struct step_input *input, struct pool_record *next)
 {
 	if (input->copy != STEP_HAS_COPY)
 		return ACTION_KEEP;
-	if (!input->status.leads)
+	if (!input->status.leads && !input->is_announced)
 		return ACTION_REPORT;
 	*next = *input->stored;
+	(void)pool_log_step(input, next); /* the placement may have older ones than the log */
 	return set_phase(input, POOL_LIVE, next);
 }
 
@@ -53,7 +59,7 @@ static bool has_successors(const struct step_input *input)
 
 	for (size_t i = 0; i < input->record->hosts; i++)
 		sound += input->record->host[i].state == POOL_HOST_LISTED && input->member[i] == MEMBER_IS_SOUND;
-	return sound >= input->record->spec.replicas;
+	return sound >= pool_log_replicas(input);
 }
 
 /* Two replicas that leave at once would pass a vote to each other forever, so they take turns. */
@@ -82,9 +88,13 @@ static enum pool_action step_departing(const struct step_input *input, enum pool
 	return has_successors(input) ? ACTION_HAND_OVER : waiting;
 }
 
-/* For the store's leader: removes a departed host from the record. */
+/* For the store's leader: updates the copy of its settings, or removes a departed host from the record. */
 static enum pool_action step_leader(const struct step_input *input, struct pool_record *next)
 {
+	enum pool_action action = pool_log_step(input, next);
+
+	if (action != ACTION_KEEP)
+		return action;
 	for (size_t i = 0; i < next->hosts; i++) {
 		struct pool_host *host = &next->host[i];
 
@@ -100,6 +110,29 @@ static enum pool_action step_leader(const struct step_input *input, struct pool_
 	return ACTION_KEEP;
 }
 
+static bool is_too_large(const struct replica_status *status)
+{
+	return status->fitness == REPLICA_LACKS_ROOM && status->has_no_vote;
+}
+
+/* A copy that has already got a vote is a replica like the others, so it stays. */
+static bool must_go(const struct step_input *input)
+{
+	return is_too_large(&input->status) || (input->lacks_room && input->status.has_no_vote);
+}
+
+static enum pool_action step_joining(const struct step_input *input, struct pool_host *own)
+{
+	if (input->copy != STEP_HAS_COPY && input->copy != STEP_DELETED_COPY)
+		return input->lacks_room ? ACTION_GIVE_UP : ACTION_JOIN;
+	if (must_go(input))
+		return input->is_led ? ACTION_GIVE_UP : ACTION_KEEP;
+	if (!input->status.is_complete)
+		return ACTION_KEEP;
+	own->state = POOL_HOST_LISTED;
+	return ACTION_WRITE;
+}
+
 static enum pool_action step_unlisted(const struct step_input *input, struct pool_record *next)
 {
 	if (input->predecessor >= next->hosts && input->status.is_complete && next->hosts < POOL_HOSTS_MAX &&
@@ -108,7 +141,7 @@ static enum pool_action step_unlisted(const struct step_input *input, struct poo
 		memcpy(next->host[next->hosts++].name, input->self->name, sizeof input->self->name);
 		return ACTION_WRITE;
 	}
-	if (input->predecessor >= next->hosts && input->status.is_too_large && !pool_record_is_moving(next))
+	if (input->predecessor >= next->hosts && is_too_large(&input->status) && !pool_record_is_moving(next))
 		return ACTION_DELETE_MOVED;
 	if (input->predecessor >= next->hosts)
 		return step_departing(input, ACTION_REPORT);
@@ -121,19 +154,36 @@ static enum pool_action step_unlisted(const struct step_input *input, struct poo
 	return ACTION_WRITE;
 }
 
+enum pool_maturity pool_step_maturity(enum pool_maturity before, const struct step_input *input)
+{
+	const struct replica_status *status = &input->status;
+
+	if (before == COPY_IS_UNINSPECTED && status->has_history)
+		return COPY_IS_ESTABLISHED;
+	if (before == COPY_IS_UNINSPECTED)
+		return status->has_no_vote && !status->has_line && status->fitness == REPLICA_IS_FIT ? COPY_IS_NEW : before;
+	if (status->has_history && (!status->has_no_vote || (status->is_complete && !must_go(input))))
+		return COPY_IS_ESTABLISHED;
+	return before;
+}
+
 enum pool_action pool_step(const struct step_input *input, struct pool_record *next)
 {
 	if (input->record)
 		*next = *input->record;
 	if (input->has_tombstone || (input->record && next->phase == POOL_DESTROYING))
 		return step_destroyed(input, next);
+	if (input->maturity == COPY_IS_NEW && must_go(input) && input->is_led)
+		return ACTION_GIVE_UP;
 	if (!input->record)
 		return step_unregistered(input, next);
-	if (input->status.is_final)
+	if (input->status.is_final && pool_trust_is_of_record(input))
 		return set_phase(input, POOL_DESTROYING, next);
-	if (input->status.leads && next->phase == POOL_CHECKING && input->status.is_unused)
+	bool seems_unused = input->status.leads && next->phase == POOL_CHECKING && input->status.is_unused;
+
+	if (seems_unused && pool_trust_may_finalize(input))
 		return ACTION_FINALIZE;
-	if (input->status.leads && next->phase != POOL_LIVE)
+	if (input->status.leads && next->phase != POOL_LIVE && !seems_unused)
 		return set_phase(input, POOL_LIVE, next);
 	enum pool_action action = input->status.leads ? step_leader(input, next) : ACTION_KEEP;
 	size_t own = pool_record_find(next, &input->self->peer);
@@ -148,14 +198,21 @@ enum pool_action pool_step(const struct step_input *input, struct pool_record *n
 	}
 	enum pool_line line = input->status.has_line ? LINE_IGNORED : LINE_NONE;
 
-	if (input->status.has_history && next->host[own].line != line) {
+	/* An open copy without a history counts too, or the line of a lost disk would block `destroy` forever. */
+	if ((input->status.has_history || input->status.has_no_vote) && next->host[own].line != line) {
 		next->host[own].line = line;
 		return ACTION_WRITE;
 	}
+	/* Its serve line may make it the leader, which only a copy with a placement reports to the registry. */
+	if (next->host[own].state == POOL_HOST_LEAVING && next->host[own].line == LINE_IN_FORCE && input->copy == STEP_NO_COPY)
+		return ACTION_JOIN;
 	if (next->host[own].state == POOL_HOST_LEAVING)
 		return step_departing(input, ACTION_KEEP);
-	if (next->host[own].state == POOL_HOST_JOINING ? input->status.is_complete && !input->lacks_memory
-						       : next->host[own].state != POOL_HOST_LISTED) { /* it has returned */
+	if (input->copy == STEP_REFUSED_COPY)
+		return ACTION_KEEP;
+	if (next->host[own].state == POOL_HOST_JOINING)
+		return step_joining(input, &next->host[own]);
+	if (next->host[own].state != POOL_HOST_LISTED) { /* it has returned */
 		next->host[own].state = POOL_HOST_LISTED;
 		return ACTION_WRITE;
 	}

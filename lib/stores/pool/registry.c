@@ -3,12 +3,13 @@
 
 #include "core/base/memory.h"
 #include "core/wire/cbor.h"
+#include "core/wire/skill.h"
 #include "stores/pool/pool_request.h"
 
-#define COMMAND_OF_CHANGES 0
 #define KEY_SIZE 8
 #define RECORD_SIZE_MAX 4096 /* bytes */
 
+enum registry_command_kind { COMMAND_OF_CHANGES, COMMAND_WITH_FIELDS };
 enum item_kind { ITEM_CREATIONS, ITEM_RECORD, ITEM_TOMBSTONE };
 
 static struct bytes key_of(uint64_t generation, uint8_t out[KEY_SIZE])
@@ -76,6 +77,11 @@ bool registry_has(const struct registry *registry, uint64_t generation)
 	return entry_of(registry, generation) != NULL;
 }
 
+bool registry_is_upgraded(const struct registry *registry)
+{
+	return (registry->capabilities & SKILL_V0_8) != 0;
+}
+
 /* ---- commands ---- */
 
 void registry_put(struct registry_changes *changes, const struct registry *seen, const struct pool_record *record,
@@ -86,6 +92,7 @@ void registry_put(struct registry_changes *changes, const struct registry *seen,
 	if (changes->count == REGISTRY_CHANGES_MAX)
 		return;
 	changes->count++;
+	changes->needs |= pool_record_has_fields(record) ? SKILL_V0_8 : 0;
 	pool_record_encode(record, &encoded);
 	cbor_put_array(&changes->encoded, 4);
 	cbor_put_uint(&changes->encoded, record->generation);
@@ -99,19 +106,26 @@ void registry_bury(struct registry_changes *changes, struct tombstone tombstone)
 	if (changes->count == REGISTRY_CHANGES_MAX)
 		return;
 	changes->count++;
-	cbor_put_array(&changes->encoded, 2);
+	cbor_put_array(&changes->encoded, 2U + tombstone_has_fields(tombstone));
 	cbor_put_uint(&changes->encoded, tombstone.generation);
 	cbor_put_uint(&changes->encoded, (uint64_t)tombstone.time);
+	if (!tombstone_has_fields(tombstone))
+		return;
+	struct buffer encoded = {0};
+
+	tombstone_encode(tombstone, &encoded);
+	cbor_put_buffer(&changes->encoded, &encoded);
+	changes->needs |= SKILL_V0_8;
 }
 
 void registry_command(struct registry_changes *changes, struct buffer *out)
 {
 	cbor_put_array(out, 2);
-	cbor_put_uint(out, COMMAND_OF_CHANGES);
+	cbor_put_uint(out, changes->needs != 0 ? COMMAND_WITH_FIELDS : COMMAND_OF_CHANGES);
 	cbor_put_array(out, changes->count);
 	buffer_append(out, buffer_bytes(&changes->encoded));
 	buffer_fini(&changes->encoded);
-	changes->count = 0;
+	*changes = (struct registry_changes){0};
 }
 
 uint64_t registry_applied(struct bytes result)
@@ -127,7 +141,7 @@ uint64_t registry_applied(struct bytes result)
 struct registry_change {
 	uint64_t generation, digest, creations;
 	struct bytes record; /* empty: a tombstone */
-	msec time;
+	struct tombstone tombstone;
 };
 
 static struct registry_change get_change(struct cbor *in)
@@ -135,8 +149,13 @@ static struct registry_change get_change(struct cbor *in)
 	size_t fields = cbor_array(in, 4);
 	struct registry_change change = {.generation = cbor_uint(in)};
 
-	if (fields == 2) {
-		change.time = (msec)cbor_uint_up_to(in, INT64_MAX / 2);
+	if (fields == 2 || fields == 3) {
+		change.tombstone = (struct tombstone){.generation = change.generation,
+			.time = (msec)cbor_uint_up_to(in, INT64_MAX / 2)};
+		if (fields == 3 &&
+			(!tombstone_decode(cbor_bytes(in), &change.tombstone) ||
+				change.tombstone.generation != change.generation))
+			cbor_fail(in);
 		return change;
 	}
 	change.digest = cbor_uint(in);
@@ -154,7 +173,7 @@ static bool apply_change(struct registry *registry, const struct registry_change
 
 	if (change->record.size == 0) {
 		tree_entry_drop(tree_remove(&registry->records, key));
-		(void)tombstones_add(&registry->tombstones, (struct tombstone){change->generation, change->time});
+		(void)tombstones_add(&registry->tombstones, change->tombstone);
 		return true;
 	}
 	if (tombstones_have(&registry->tombstones, change->generation) ||
@@ -176,7 +195,7 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	(void)moment;
 	(void)changes;
 	cbor_init_array(&in, command, 2);
-	(void)cbor_uint_up_to(&in, COMMAND_OF_CHANGES);
+	(void)cbor_uint_up_to(&in, COMMAND_WITH_FIELDS);
 	size_t count = cbor_array(&in, REGISTRY_CHANGES_MAX);
 
 	for (size_t i = 0; i < count; i++)
@@ -184,6 +203,15 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	for (size_t i = 0; i < count && cbor_end(&in) == OK; i++)
 		applied += apply_change(self, &change[i]);
 	cbor_put_uint(result, applied);
+}
+
+static uint64_t needs(const void *self, struct bytes command)
+{
+	struct cbor in;
+
+	(void)self;
+	cbor_init_array(&in, command, 2);
+	return cbor_uint(&in) == COMMAND_WITH_FIELDS ? SKILL_V0_8 : 0;
 }
 
 /* A request that needs no change stays out of the log, so that a registry remains empty until its first store. */
@@ -264,9 +292,12 @@ static void put_item(const struct registry *registry, uint64_t number, struct bu
 		cbor_put_uint(item, bytes_get_be64(tree_entry_key(entry).data));
 		cbor_put_bytes(item, tree_entry_value(entry));
 	} else {
+		struct buffer encoded = {0};
+
+		tombstone_encode(tombstones_at(&registry->tombstones, number - 1 - records), &encoded);
 		cbor_put_array(item, 2);
 		cbor_put_uint(item, ITEM_TOMBSTONE);
-		cbor_put_bytes(item, tombstones_encoded_at(&registry->tombstones, number - 1 - records));
+		cbor_put_buffer(item, &encoded);
 	}
 }
 
@@ -354,6 +385,7 @@ static void figures(const void *self, struct state_figures *out)
 }
 
 static const struct state_ops ops = {.signature = signature,
+	.needs = needs,
 	.prepare = prepare,
 	.apply = apply,
 	.query = query,
@@ -384,4 +416,10 @@ void registry_set_planner(const struct state *state, const struct pool_planner *
 {
 	ASSERT(state->ops == &ops);
 	((struct registry *)state->self)->planner = planner;
+}
+
+void registry_set_capabilities(const struct state *state, uint64_t capabilities)
+{
+	ASSERT(state->ops == &ops);
+	((struct registry *)state->self)->capabilities = capabilities;
 }

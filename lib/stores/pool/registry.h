@@ -5,8 +5,10 @@
  * can therefore change between versions. A member replaces a client's request by such writes before it reaches the log.
  *
  *      command = [0, [change...]]                              its result is the number of changes that were applied
+ *              | [1, [change...]]                              likewise, if a change has optional fields; needs SKILL_V0_8
  *      change  = [generation, digest, creations, record]       writes a record; see struct registry_condition
  *              | [generation, time]                            replaces the record, if any, by a tombstone
+ *              | [generation, time, tombstone]                 likewise, for a tombstone with optional fields
  *      item    = [0, creations] | [1, generation, record] | [2, tombstone]
  */
 #ifndef POOL_REGISTRY_H
@@ -27,11 +29,15 @@ struct registry {
 	struct tombstones tombstones;
 	uint64_t creations; /* how many records were ever added */
 	const struct pool_planner *planner; /* not replicated; NULL: requests fail with ERROR_BUSY */
+	uint64_t capabilities; /* of its group; not replicated */
 };
 
 struct state registry_new(void);
 const struct registry *registry_of(const struct state *state);
 void registry_set_planner(const struct state *state, const struct pool_planner *planner); /* borrowed */
+void registry_set_capabilities(const struct state *state, uint64_t capabilities); /* see group_capabilities */
+/* Whether the upgrade from 0.7 has ended. Until then, the group refuses a command that has a record with optional fields. */
+bool registry_is_upgraded(const struct registry *registry);
 
 size_t registry_count(const struct registry *registry);
 size_t registry_rank(const struct registry *registry, uint64_t generation); /* how many records have a lower one */
@@ -44,6 +50,7 @@ bool registry_has(const struct registry *registry, uint64_t generation); /* a re
 struct registry_changes {
 	struct buffer encoded;
 	size_t count;
+	uint64_t needs; /* SKILL_V0_8, or 0 */
 };
 
 /* A record is written only if it has no tombstone, and is still as the writer saw it. */

@@ -155,6 +155,11 @@ void leader_set_capabilities(struct producer *producer, uint64_t skills)
 	producer->storable = skills;
 }
 
+void leader_set_attempts(struct producer *producer, uint64_t attempts_max)
+{
+	producer->options.tries_max = attempts_max;
+}
+
 void leader_set_cache(struct producer *producer, size_t size)
 {
 	ASSERT(size > 0);

@@ -1,6 +1,7 @@
 /* stream_query.c - see stream_query.h. */
 #include "streams/replica/stream_query.h"
 
+#include "consensus/state/settings_wire.h"
 #include "core/wire/cbor.h"
 
 struct stream_query stream_query_offset_at(msec age, msec date)
@@ -43,7 +44,7 @@ bool stream_query_needs_read(struct bytes encoded)
 {
 	struct stream_query query;
 
-	return encoded.size > 0 &&
+	return encoded.size > 0 && !settings_is_query(encoded) &&
 		(stream_query_decode(encoded, &query) != OK ||
 			(query.kind != STREAM_QUERY_INFO && query.kind != STREAM_QUERY_MARKS));
 }

@@ -1,6 +1,7 @@
 /* stream_replica.c - see stream_replica.h. stream_replica_internal.h lists the other parts. */
 #include "streams/replica/stream_replica.h"
 
+#include "consensus/state/settings_wire.h"
 #include "core/base/minmax.h"
 #include "core/base/search.h"
 #include "consensus/member/group_memory.h"
@@ -231,6 +232,7 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 	struct stream_command command;
 	struct stream_result result;
 
+	replica->needs_turn |= settings_is_edit(encoded); /* a shorter retention is due at once */
 	if (stream_command_decode(encoded, &command) != OK || stream_result_decode(encoded_result, &result) != OK ||
 		result.kind != STREAM_APPLIED)
 		return;

@@ -4,6 +4,7 @@
 #include "core/base/memory.h"
 #include "core/wire/skill.h"
 #include "consensus/lineage/lineage_id.h"
+#include "consensus/state/settings_wire.h"
 #include "streams/replica/stream_state_internal.h"
 
 #define ITEMS_ENOUGH (16u * KIB) /* with the largest item, an answer stays below 1 MiB */
@@ -44,15 +45,34 @@ static enum error verify(const struct stream_command *command, struct buffer *ou
 	return is_intact ? OK : ERROR_MALFORMED;
 }
 
+static enum error refuse_while_starting(const struct stream_state *state)
+{
+	return state->gate.is_cut_off ? ERROR_NOT_LEADER : ERROR_BUSY;
+}
+
+/* A new retention would delete restored records that no client has seen yet. */
+static enum error admit_edit(const struct stream_state *state, struct bytes encoded)
+{
+	struct store_settings edit;
+
+	if (state->summary.runs == 0)
+		return refuse_while_starting(state);
+	if (intake_of(state) != STREAM_IS_RESTORING || settings_edit_decode(encoded, &edit) != OK)
+		return OK;
+	return store_settings_has(&edit, SETTING_KEEP) ? ERROR_BUSY : OK;
+}
+
 static enum error prepare(const void *self, const struct state_proposer *proposer, struct bytes encoded, struct buffer *out)
 {
 	const struct stream_state *state = self;
 	struct stream_command command;
 
+	if (settings_is_edit(encoded))
+		return admit_edit(state, encoded);
 	if (stream_command_decode(encoded, &command) != OK || command.term != 0)
 		return OK;
 	if (state->gate.intake == STREAM_IS_STARTING)
-		return state->gate.is_cut_off ? ERROR_NOT_LEADER : ERROR_BUSY;
+		return refuse_while_starting(state);
 	if (state->gate.intake == STREAM_IS_FULL && (command.batch.records.size > 0 || command.kind == STREAM_RESTORE_PAGE))
 		return ERROR_NO_CAPACITY;
 	bool is_append = command.kind == STREAM_APPEND || command.kind == STREAM_APPEND_NUMBERED;
@@ -174,6 +194,30 @@ static void figures(const void *self, struct state_figures *out)
 	out->next_offset = state->summary.extents.next;
 }
 
+/* The first run sets the retention, so it would undo an earlier edit. */
+static bool configure(void *self, const struct store_settings *edit)
+{
+	struct stream_summary *summary = &((struct stream_state *)self)->summary;
+	bool has_retention = store_settings_has(edit, SETTING_KEEP);
+
+	if (store_settings_invalid(edit, STREAM_KIND) != 0 || (has_retention && summary->runs == 0))
+		return false;
+	if (has_retention)
+		summary->retention = (struct stream_retention){edit->keep.bytes, edit->keep.age};
+	return true;
+}
+
+static void describe(const void *self, struct store_info *info)
+{
+	const struct stream_summary *summary = &((const struct stream_state *)self)->summary;
+
+	store_info_complete(info, STREAM_KIND);
+	if (summary->runs > 0)
+		info->settings.keep = (struct store_retention){summary->retention.bytes, summary->retention.age};
+	info->entries = summary->extents.next - summary->extents.first;
+	info->bytes = summary->extents.bytes;
+}
+
 static void free_state(void *self)
 {
 	if (self)
@@ -196,6 +240,8 @@ static const struct state_ops ops = {.signature = signature,
 	.hash = stream_state_hash,
 	.count = count,
 	.figures = figures,
+	.configure = configure,
+	.describe = describe,
 	.free = free_state};
 
 static struct stream_state *self_of(const struct state *state)

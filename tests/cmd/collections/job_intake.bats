@@ -15,7 +15,7 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 	printf '\xef\xbb\xbfC:\\new\r\n\r\n"a,b"' | mosaik-pqueue add q 5 - 2>err
 	grep -q 'line 2 is empty' err
 	printf 'two\nlines\0' | mosaik-pqueue add q 5 - -0 >/dev/null
-	prints $'C:\\new\n"a,b"\ntwo\nlines' mosaik-pqueue ls q -o value
+	[ "$(mosaik-pqueue ls q -o value -0 | tr '\0' '|')" = $'C:\\new|"a,b"|two\nlines|' ]
 	prints "$(echo later | mosaik-pqueue add q 1 - --delay 1h -j)" mosaik-pqueue ls q --taken -o key -j
 }
 
@@ -85,7 +85,7 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 
 @test "load names the jobs that a full queue refuses" {
 	replicas pqueue q a -- --capacity 1
-	run -1 mosaik-pqueue load q <<<$'1\ta\tx\n1\tb\tx\n1\ta\ty'
+	run -1 mosaik-pqueue load q --replace <<<$'1\ta\tx\n1\tb\tx\n1\ta\ty'
 	[ "$(grep -o 'refused job.*' <<<"$output")" = "refused job 'b'" ]
 }
 

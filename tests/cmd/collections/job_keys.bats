@@ -35,8 +35,8 @@ check_commands() {
 	run -0 mosaik-pqueue push q 3 ann reminder --replace
 	[ -z "$output" ]
 	run -64 mosaik-pqueue push q 3 ann reminder --replace --if-absent
-	printf '2\tann\tloaded\n' | mosaik-pqueue load q
-	printf '2\tann\tpiped\n' | mosaik-pqueue push q -
+	printf '2\tann\tloaded\n' | mosaik-pqueue load q --replace
+	printf '2\tann\tpiped\n' | mosaik-pqueue push q - --replace
 	run -1 mosaik-pqueue take q --attempts 1 -- mosaik-pqueue push q 1 ann other
 	run -1 mosaik-pqueue push q 1 ann other
 	prints piped mosaik-pqueue ls q --failed -o value
@@ -84,6 +84,7 @@ check_lines() {
 	gateway g
 	check_gateway
 	check_lines --lan
+	mosaik-pqueue load q <<<$'1\tloaded\tx'
 	mosaik-status -j | grep -q upgrade-pending
 	eventually mosaik-node end-upgrade -k key
 	mosaik-pqueue clear q
@@ -118,4 +119,20 @@ check_lines() {
 	mosaik-pqueue ls q --failed -o key -0 | mosaik-pqueue retry q - -0
 	prints 6 mosaik-pqueue len q
 	run -124 mosaik-pqueue retry q - -W 1 <>silence
+}
+
+@test "load refuses a job whose key has another value, and stores the others" {
+	replicas pqueue q a
+	mosaik-pqueue push q 5 ann invoice
+	for verb in 'load q' 'push q -'; do
+		read -ra words <<<"$verb"
+		run -1 mosaik-pqueue "${words[@]}" <<<$'1\tann\tother\n2\tbob\tx\n3\tbob\ty'
+		[[ $output == *"refused job 'ann'"*'error[exists]'*'2 entries were not stored'*--replace* && $output != *full* ]]
+		prints $'2\tbob\tx\n5\tann\tinvoice' mosaik-pqueue ls q
+	done
+	run -1 mosaik-pqueue load q <<<$'1\tann\tother'
+	mosaik-pqueue dump q >saved
+	mosaik-pqueue load q <saved
+	mosaik-pqueue load q --replace <<<$'1\tann\tother'
+	prints $'1\tann\tother\n2\tbob\tx' mosaik-pqueue ls q
 }

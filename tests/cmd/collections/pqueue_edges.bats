@@ -32,7 +32,7 @@ load ../collections
 	[[ $output == *'error[full]: 1 entries were not stored'* ]]
 	[ "$(mosaik-pqueue ls q -o key)" = high ]
 	run -65 mosaik-pqueue load q --evict < <(cat lines && printf 'bad\tkey\tv\n')
-	[[ $output == *"lines 1 to 2 are in pqueue 'q', except those that the full queue refused"* ]]
+	[[ $output == *"lines 1 to 2 are in pqueue 'q', except those that the queue refused"* ]]
 }
 
 @test "ls --failed honours -o and -0" {
@@ -41,7 +41,10 @@ load ../collections
 	run -1 mosaik-pqueue take q --retry 0 -- false
 	[ "$(mosaik-pqueue ls q --failed -o key)" = key ]
 	[ "$(mosaik-pqueue ls q --failed -j -o key,priority)" = '{"key":"key","priority":7}' ]
-	[[ $(mosaik-pqueue ls q --failed -0 | tr '\0' '|') == $'7|key|two\nlines|'*'|1|' ]]
+	[[ $(mosaik-pqueue ls q --failed -0 -o priority,key,value | tr '\0' '|') == $'7|key|two\nlines|' ]]
+	run -64 mosaik-pqueue ls q --failed -0
+	run -64 mosaik-map ls m -0
+	[[ $output == *"'-o key'"* ]]
 }
 
 @test "take reports that the entry is removed if it cannot be printed" {

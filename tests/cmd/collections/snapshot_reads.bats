@@ -147,3 +147,21 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	run -64 mosaik-set load -0 s < <(printf 'a\0b\0')
 	[ "$(mosaik-set len s)" = 0 ]
 }
+
+@test "ls of a vec fails at a value that load would read as two" {
+	replicas vec v a
+	mosaik-vec push v plain $'two\nlines'
+	run -65 --separate-stderr mosaik-vec ls v
+	[[ $output = plain && $stderr == *'line break'*-j* ]]
+	[ "$(mosaik-vec ls v -j | wc -l) $(mosaik-vec ls v -o index,value | wc -l)" = '2 2' ]
+}
+
+@test "so does any other list with one column, and a single value on stdin refuses -0" {
+	replicas pqueue q a
+	mosaik-pqueue add q 1 $'cd build\nmake clean'
+	run -65 --separate-stderr mosaik-pqueue ls q -o value
+	[[ $output = '' && $stderr == *'line break'* ]]
+	run -1 mosaik-pqueue take q --attempts 1 -- false
+	run -65 mosaik-pqueue ls q --failed -o value
+	run -64 mosaik-pqueue push q 1 key - -0 < <(printf 'a\0b\0')
+}

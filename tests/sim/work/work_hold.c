@@ -13,6 +13,7 @@
 #include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
 #include "core/wire/cbor.h"
+#include "tests/unit/stores/collections/unsent_commands.h"
 
 #define LATE (LEASE_DURATION * INT64_C(1000))   /* usec after a renewal at which the next one races with the expiry */
 #define DELAY_MAX 3000     /* msec */

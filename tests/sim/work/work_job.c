@@ -79,8 +79,7 @@ static void put_job_name(const struct work_item *job, struct buffer *names)
 void work_apply_push_with(struct step *step)
 {
 	const struct work_op *op = step->op;
-	uint64_t capacity = step->shape->shape.capacity, stored = 0, skipped = 0, evicted = 0;
-	enum outcome refusal = OUTCOME_FULL;
+	uint64_t capacity = step->shape->shape.capacity, stored = 0, skipped = 0, evicted = 0, differing = 0;
 	struct buffer *value = step->result->value, refused = {0};
 
 	for (size_t i = 0; i < op->many; i++) {
@@ -98,7 +97,7 @@ void work_apply_push_with(struct step *step)
 			stored++;
 		} else {
 			put_job_name(&op->item[i], &refused);
-			refusal = differs ? OUTCOME_MISMATCH : refusal;
+			differing += differs;
 		}
 		if (exists || !has_old)
 			continue;
@@ -108,10 +107,15 @@ void work_apply_push_with(struct step *step)
 	if (refused.size > 0)
 		buffer_append(&value[0], buffer_bytes(&refused));
 	buffer_fini(&refused);
-	cbor_put_array(&value[1], 3);
+	cbor_put_array(&value[1], differing > 0 ? 4 : 3);
 	cbor_put_uint(&value[1], skipped);
 	cbor_put_uint(&value[1], evicted);
 	cbor_put_uint(&value[1], 0);
+	if (differing > 0)
+		cbor_put_uint(&value[1], differing);
 	step->result->values = 2;
+
+	enum outcome refusal = differing > 0 ? OUTCOME_MISMATCH : OUTCOME_FULL;
+
 	step_answer(step, stored > 0 ? OUTCOME_DONE : skipped < op->many ? refusal : OUTCOME_NOTHING, stored);
 }

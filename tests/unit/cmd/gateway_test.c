@@ -41,6 +41,17 @@ static void invalid_requests_name_their_cause(void **state)
 		{"/v1/pqueue/q/ls", "{\"taken\":true,\"failed\":true}", "cannot be combined"},
 		{"/v1/pqueue/q/retry", "", "'keys' and 'all' is required"},
 		{"/v1/set/s/rm", "", "'keys' and 'prefix' is required"},
+		{"/v1/map/m/edit", "{\"quota\":null}", "at least one setting"},
+		{"/v1/map/m/edit", "{\"types\":\"str:str\"}", "allowed: replicas, on, quota"},
+		{"/v1/map/m/edit", "{\"quota\":1}", "at least 64K"},
+		{"/v1/map/m/edit", "{\"quota\":true}", "'quota' must be a number"},
+		{"/v1/map/m/create", "{\"capacity\":1}", "unknown member 'capacity'"},
+		{"/v1/map/m/create", "{\"replicas\":2}", "1, 3 or 5"},
+		{"/v1/map/m/create", "{\"types\":\"str\"}", "the form of"},
+		{"/v1/stream/s/edit", "{\"keep\":\"30\"}", "'keep' is invalid"},
+		{"/v1/stream/s/edit", "{\"keep\":0}", "'keep' is invalid"},
+		{"/v1/stream/s/edit", "{\"keep\":1e300}", "'keep' is invalid"},
+		{"/v1/stream/s/edit", "{\"keep\":\"1G\",\"keep_bytes\":5}", "both give a size"},
 		{"/v1/pqueue/r/ack", "{" LEASE "}", "does not belong to 'r'"},
 	};
 

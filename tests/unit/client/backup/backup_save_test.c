@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "client/backup/backup_save.h"
+#include "client/backup/backup_settings.h"
 #include "stores/collections/export.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
@@ -247,6 +248,61 @@ static void a_store_is_superseded_only_by_a_continuation_of_its_history(void **s
 	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_MISSING);
 }
 
+static void write_empty_store(struct backup_writer *writer, const struct backup_store *store)
+{
+	backup_write_header(writer, store);
+	assert_int_equal(backup_write_section_end(writer), OK);
+}
+
+static void settings_belong_only_to_the_next_section(void **state)
+{
+	struct backup_store limited = {.shape.kind = COLLECTION_MAP, .name = "limited", .id = {{1}}};
+	const struct backup_store plain = {.shape.kind = COLLECTION_MAP, .name = "plain", .id = {{2}}};
+	struct backup_writer writer;
+	struct backup backup;
+
+	(void)state;
+	store_settings_set_number(&limited.settings, SETTING_QUOTA, 1 << 20);
+	backup_writer_init(&writer);
+	backup_write_header(&writer, &limited); /* a failover abandons it */
+	store_settings_set_text(&limited.settings, SETTING_ON, bytes_of_text("ssd"));
+	write_empty_store(&writer, &limited);
+	backup_write_header(&writer, &limited);
+	write_empty_store(&writer, &plain);
+	backup_write_end(&writer);
+	assert_int_equal(backup_open(buffer_bytes(&writer.output), &backup), OK);
+	assert_int_equal(backup.count, 2);
+	assert_true(store_settings_equal(&backup.store[0].settings, &limited.settings));
+	assert_int_equal(backup.store[0].content.size, 0);
+	assert_int_equal(backup.store[1].settings.named, 0);
+	backup_fini(&backup);
+	backup_writer_fini(&writer);
+}
+
+static void a_queue_is_founded_as_before_and_loaded_without_limits(void **state)
+{
+	struct backup_store saved = {.shape = {.kind = COLLECTION_PQUEUE, .capacity = 100}};
+	struct store_settings settings = backup_settings_founding(&saved), edit;
+
+	(void)state;
+	assert_int_equal(settings.capacity, 100);
+	assert_int_equal(backup_settings_lifted(&saved).named | backup_settings_missing(&saved, NULL).named, 0);
+
+	store_settings_set_number(&saved.settings, SETTING_CAPACITY, 2);
+	store_settings_set_number(&saved.settings, SETTING_QUOTA, 1 << 20);
+	store_settings_set_number(&saved.settings, SETTING_REPLICAS, 5);
+	settings = backup_settings_founding(&saved);
+	assert_true(settings.capacity == 100 && settings.quota == 1 << 20 && settings.replicas == 5);
+	edit = backup_settings_lifted(&saved);
+	store_settings_apply(&settings, &edit);
+	assert_true(settings.capacity == 0 && settings.quota == 0);
+	settings.replicas = 3;
+	edit = backup_settings_missing(&saved, &settings);
+	store_settings_apply(&settings, &edit);
+	assert_true(settings.capacity == 2 && settings.quota == 1 << 20 && settings.replicas == 3);
+	assert_int_equal(backup_settings_missing(&saved, &settings).named, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -256,6 +312,8 @@ int main(void)
 		cmocka_unit_test(a_lost_link_restarts_the_store),
 		cmocka_unit_test(restarts_are_bounded_and_leave_no_store),
 		cmocka_unit_test(every_truncation_and_flipped_bit_is_refused),
+		cmocka_unit_test(settings_belong_only_to_the_next_section),
+		cmocka_unit_test(a_queue_is_founded_as_before_and_loaded_without_limits),
 		cmocka_unit_test(pages_with_states_omit_no_entry),
 	};
 

@@ -8,6 +8,7 @@
 
 #include "tests/unit/mesh/discovery/fake.h"
 #include "core/wire/skill.h"
+#include "mesh/discovery/pool_note.h"
 
 struct fixture {
 	struct catalog catalog;
@@ -17,6 +18,7 @@ struct fixture {
 	struct find_result found;
 	uint64_t skills;         /* of the next card */
 	const char *host;
+	const char *destroyed;   /* the note of the next card; NULL: none */
 	const char *listed;      /* the text for the next group; NULL: its name */
 };
 
@@ -64,6 +66,9 @@ static void list_as(struct fixture *fixture, unsigned number, const char *name, 
 	card.skills = fixture->skills;
 	if (fixture->host)
 		card_set_host(&card, fixture->host);
+	struct id note = pool_note_id(&card.peer, POOL_DESTROYED_SUBJECT);
+
+	card_set_name(&card, &note, fixture->destroyed);
 	id_set_add(&card.groups, &group);
 	if (has_machine)
 		id_set_add(&card.machines, &group);
@@ -97,6 +102,25 @@ static unsigned pick(struct fixture *fixture, const char *kind, const char *name
 			return i;
 	}
 	return 0;
+}
+
+static void a_store_that_the_nearest_node_has_buried_is_not_selected(void **unused)
+{
+	struct fixture fixture = fixture_new();
+	struct id old = group_id("map conf str:str", "old");
+	char destroyed[POOL_NOTE_SIZE] = "";
+
+	(void)unused;
+	list(&fixture, 1, "map conf str:str", "old");
+	pool_note_add_destroyed(destroyed, &old);
+	fixture.destroyed = destroyed;
+	list(&fixture, 2, "pool all", "");
+	assert_int_equal(pick(&fixture, "map", "conf", NULL), 1);
+	fixture.nearest = peer(2);
+	assert_int_equal(pick(&fixture, "map", "conf", NULL), 0);
+	list(&fixture, 3, "map conf str:str", "new");
+	assert_int_equal(pick(&fixture, "map", "conf", NULL), 3);
+	fixture_fini(&fixture);
 }
 
 static void kind_and_name_select_the_group(void **unused)
@@ -323,6 +347,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(kind_and_name_select_the_group),
+		cmocka_unit_test(a_store_that_the_nearest_node_has_buried_is_not_selected),
 		cmocka_unit_test(the_nearest_untried_member_is_picked),
 		cmocka_unit_test(types_distinguish_stores_of_the_same_name),
 		cmocka_unit_test(the_id_distinguishes_groups_of_the_same_name),

@@ -25,6 +25,7 @@ struct network {
 		struct report_group report;   /* for both groups */
 	} host[HOSTS];
 	const char *listed; /* replaces CONF; may be NULL */
+	const struct pool_record *record; /* of the map; may be NULL */
 	uint64_t open_level;
 	bool has_frozen_consumer;
 	char *required[2];
@@ -144,6 +145,11 @@ static void judge(struct network *network, enum overview_verdict verdict, const 
 	for (unsigned n = 0; n < HOSTS; n++)
 		if (!network->host[n].is_silent)
 			add_report(network, n);
+	if (network->record) {
+		const struct id conf = fake_id(CONF);
+
+		overview_add_record(&network->overview, &conf, network->record);
+	}
 	overview_judge(&network->overview, network->required, (size_t)(!!network->required[0] + !!network->required[1]));
 	for (size_t i = 0; i < network->overview.problems; i++)
 		size += (size_t)snprintf(found + size, sizeof found - size, "%s ", network->overview.problem[i].word);
@@ -580,6 +586,44 @@ static void the_voters_of_the_longer_log_are_shown(void **state)
 	overview_fini(&network.overview);
 }
 
+static void a_voter_that_was_replaced_does_not_report_the_quorum(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].is_unlisted = network.host[2].is_silent = true;
+	network.host[2].condition = CONDITION_DOWN;
+	for (unsigned n = 0; n < 2; n++) {
+		lose_leader(&network, n, CONDITION_OK);
+		network.host[n].report.status.voters = 2;
+		network.host[n].report.status.voters_up = (uint8_t)(2 - n);
+		network.host[n].non_voters = n == 0 ? 4 : 1;
+	}
+	network.host[0].report.status.term++;
+	network.host[1].report.status.log_last += 2;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down ");
+	assert_mentions(&network, "1 of 2 voters up");
+	assert_non_null(strstr(network.overview.problem[0].advice, "bring the other voters back"));
+	overview_fini(&network.overview);
+}
+
+static void a_placed_store_is_degraded_until_its_replicas_vote(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	for (unsigned n = 0; n < HOSTS; n++) {
+		network.host[n].expect = 3;
+		network.host[n].non_voters = 6;
+		network.host[n].report.status.voters = network.host[n].report.status.voters_up = 1;
+	}
+	judge(&network, OVERVIEW_HEALTHY, "");
+	network.record = &(struct pool_record){.generation = 7, .phase = POOL_LIVE};
+	judge(&network, OVERVIEW_DEGRADED, "changing ");
+	assert_mentions(&network, "has 1 voter, but --replicas is 3");
+	overview_fini(&network.overview);
+}
+
 static void the_running_voters_of_a_deleted_store_are_not_down(void **state)
 {
 	struct network network = healthy();
@@ -739,6 +783,8 @@ int main(void)
 		cmocka_unit_test(a_voter_that_has_passed_on_its_vote_does_not_count_as_up),
 		cmocka_unit_test(a_change_of_voters_that_one_replica_has_missed_is_no_network_fault),
 		cmocka_unit_test(the_voters_of_the_longer_log_are_shown),
+		cmocka_unit_test(a_voter_that_was_replaced_does_not_report_the_quorum),
+		cmocka_unit_test(a_placed_store_is_degraded_until_its_replicas_vote),
 		cmocka_unit_test(the_running_voters_of_a_deleted_store_are_not_down),
 	};
 

@@ -5,6 +5,7 @@
 
 #include "consensus/member/client_sessions.h"
 #include "consensus/member/group_memory.h"
+#include "consensus/member/group_role.h"
 #include "consensus/member/group_overflow.h"
 #include "consensus/member/group_shrink.h"
 #include "consensus/service/memory_budget.h"
@@ -85,6 +86,30 @@ static void every_member_respects_the_smallest_voter_but_no_observer(void **unus
 		cluster_run(&c, 100);
 	}
 	assert_int_equal(group_memory_use(c.node[3].group).state, group_memory_use(c.node[0].group).state);
+	cluster_fini(&c);
+}
+
+static void a_joining_copy_limits_nothing_until_it_stays_or_votes(void **unused)
+{
+	struct cluster c;
+	size_t follower = start(&c, 4), leader = cluster_leader(&c);
+
+	(void)unused;
+	group_memory_set_binding(c.node[3].group, BINDS_AS_VOTER);
+	group_role_prefer(c.node[3].group, c.now, PREFER_NORMAL);
+	limit(&c, 3, TEN_VALUES, UINT64_MAX);
+	assert_false(group_role(c.node[3].group).is_voter);
+	assert_int_equal(offer(&c, leader, 20), 20);
+	group_memory_set_binding(c.node[3].group, BINDS_ALWAYS);
+	cluster_run(&c, 2000);
+	assert_int_equal(group_memory_room(c.node[leader].group), 0);
+	group_memory_set_binding(c.node[3].group, BINDS_AS_VOTER);
+	cluster_run(&c, 2000);
+	assert_int_equal(offer(&c, leader, 30), 30);
+	group_role_prefer(c.node[follower].group, c.now, PREFER_OBSERVER);
+	CLUSTER_UNTIL(&c, group_role(c.node[3].group).is_voter, 60000);
+	cluster_run(&c, 2000);
+	assert_int_equal(group_memory_room(c.node[leader].group), 0);
 	cluster_fini(&c);
 }
 
@@ -265,7 +290,8 @@ static void a_warning_does_not_flap_at_its_threshold(void **unused)
 	assert_int_equal(memory_budget_warning(80, 100, 0), 80);
 	assert_int_equal(memory_budget_warning(76, 100, 80), 80);
 	assert_int_equal(memory_budget_warning(75, 100, 80), 0);
-	assert_int_equal(memory_budget_warning(300, 100, 80), 100);
+	assert_int_equal(memory_budget_warning(918, 100, 80), 920);
+	assert_int_equal(memory_budget_warning(917, 100, 920), 920);
 	assert_int_equal(memory_budget_warning(999, 1000, 95), 100);
 	assert_int_equal(memory_budget_warning(UINT32_MAX, memory_budget_of(UINT64_MAX), 0), 0);
 }
@@ -335,6 +361,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_member_respects_the_smallest_voter_but_no_observer),
+		cmocka_unit_test(a_joining_copy_limits_nothing_until_it_stays_or_votes),
 		cmocka_unit_test(a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more),
 		cmocka_unit_test(an_entry_counts_with_the_nodes_that_a_snapshot_copies),
 		cmocka_unit_test(only_the_first_attempt_of_an_entry_is_refused),

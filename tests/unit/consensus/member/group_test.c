@@ -1,6 +1,8 @@
 /*
  * Whole groups over a network in memory: who proposes where, what comes of it, and what every member has in the end.
  */
+#include "consensus/member/client_sessions.h"
+#include "consensus/member/group_role.h"
 #include "consensus/member/group_wire.h"
 #include "consensus/state/snapshot.h"
 #include "consensus/state/sync.h"
@@ -534,6 +536,22 @@ static void start_with_readers(struct cluster *c, bool honest)
 	cluster_run(c, 1000);
 }
 
+static void a_member_that_hands_over_its_vote_is_no_reader(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	start_with_readers(&c, true);
+	group_role_prefer(c.node[1].group, c.now, PREFER_OBSERVER);
+	uint64_t ticket = cluster_propose(&c, 1, "during a move");
+
+	cluster_settle(&c);
+	assert_int_equal(c.node[1].result[ticket].reason, ERROR_NOT_LEADER);
+	assert_int_equal(client_sessions_refusal(c.node[1].group, 0), ERROR_GRACEFUL);
+	assert_int_equal(client_sessions_refusal(c.node[3].group, 0), ERROR_NOT_ALLOWED);
+	cluster_fini(&c);
+}
+
 static void a_reader_reads_and_cannot_write(void **unused)
 {
 	struct cluster c;
@@ -677,6 +695,7 @@ int main(void)
 		cmocka_unit_test(what_commands_came_to_takes_their_place),
 		cmocka_unit_test(a_fold_ends_with_its_leader),
 		cmocka_unit_test(a_reader_reads_and_cannot_write),
+		cmocka_unit_test(a_member_that_hands_over_its_vote_is_no_reader),
 		cmocka_unit_test(what_a_reader_sends_all_the_same_is_refused),
 		cmocka_unit_test(an_emptied_leader_hands_over),
 		cmocka_unit_test(a_fetch_that_nobody_can_serve_makes_room),

@@ -107,6 +107,7 @@ struct cluster {
 	bool ignores_questions;      /* as a co-process may that knows no queries */
 	struct raft_timing timing;   /* a local network's, unless a test says otherwise */
 	struct state (*new_state)(void);
+	void (*observe)(struct cluster *c, const struct group_fact *fact);   /* may be NULL */
 	uint64_t last_ticket;
 	size_t sent;
 	size_t bytes_sent;
@@ -392,6 +393,8 @@ static inline void cluster_fact(struct cluster *c, struct node *node, struct gro
 
 	assert_true(fact->ticket < TICKETS);
 	node->facts[fact->kind]++;
+	if (c->observe != NULL)
+		c->observe(c, fact);
 	if (fact->kind == GROUP_RESULT || fact->kind == GROUP_ANSWER) {
 		result->answers++;
 		result->reason = fact->reason;

@@ -30,6 +30,45 @@ static void e1_an_observer_and_a_learner_never_campaign(void **state)
 	lone_free(l);
 }
 
+static void e14_only_a_sole_voter_is_held_back(void **state)
+{
+	struct lone *l = lone_new(1);
+
+	(void)state;
+	assert_true(raft_election_set_sole_voter(l->raft, l->now, SOLE_VOTER_WAITS));
+	lone_tick(l, 60000);
+	assert_int_equal(raft_role(l->raft), RAFT_FOLLOWER);
+	assert_true(raft_election_set_sole_voter(l->raft, l->now, SOLE_VOTER_LEADS));
+	lone_tick(l, 0);
+	assert_int_equal(raft_role(l->raft), RAFT_IS_LEADER);
+	assert_true(raft_election_set_sole_voter(l->raft, l->now, SOLE_VOTER_WAITS));
+	assert_int_equal(lone_propose(l, "late"), ERROR_NOT_LEADER);
+	lone_free(l);
+
+	l = lone_new(3);
+	assert_true(raft_election_set_sole_voter(l->raft, l->now, SOLE_VOTER_WAITS));
+	lone_lead(l);
+	lone_free(l);
+}
+
+static void e14_an_old_copy_forks_only_if_it_has_confirmed_writes(void **state)
+{
+	(void)state;
+	for (unsigned writes = 0; writes < 2; writes++) {
+		struct lone *l = lone_new(1);
+
+		lone_rule(l, 1);
+		if (writes > 0)
+			assert_int_equal(lone_propose(l, "confirmed"), OK);
+		lone_drain(l);
+		lone_meet(l, 1, PREFER_NORMAL);
+		lone_hear(l, 1, &(struct raft_message){.kind = RAFT_HEARTBEAT, .term = 9, .match = 70});
+		assert_int_equal(l->seen[RAFT_DIVERGED], writes);
+		assert_int_equal(l->seen[RAFT_REGRESSED], 1 - writes);
+		lone_free(l);
+	}
+}
+
 static void e2_a_prevote_changes_nothing(void **state)
 {
 	struct lone *l = lone_new(3);
@@ -519,6 +558,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(e1_an_observer_and_a_learner_never_campaign),
+		cmocka_unit_test(e14_only_a_sole_voter_is_held_back),
+		cmocka_unit_test(e14_an_old_copy_forks_only_if_it_has_confirmed_writes),
 		cmocka_unit_test(e2_a_prevote_changes_nothing),
 		cmocka_unit_test(disks_slower_than_the_timeout_elect_a_leader_and_keep_it),
 		cmocka_unit_test(a_slow_leader_hands_over_only_to_a_faster_disk),

@@ -15,6 +15,7 @@
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_overflow.h"
 #include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -481,6 +482,18 @@ bool group_leads(const struct group *group)
 struct group_role group_role(const struct group *group)
 {
 	return (struct group_role){.position = group->position, .is_online = true};
+}
+
+uint64_t group_role_generation(const struct group *group)
+{
+	(void)group;
+	return 0;
+}
+
+uint64_t group_settings_quota(const struct group *group)
+{
+	(void)group;
+	return UINT64_MAX;
 }
 
 bool group_role_rebalance(struct group *group, msec now)

@@ -5,6 +5,8 @@
 
 #include "mesh/access/host_certificate.h"
 #include "consensus/state/log_state.h"
+#include "consensus/state/settings_wire.h"
+#include "stores/collections/collection.h"
 #include "streams/replica/stream_query.h"
 #include "consensus/service/permit.h"
 #include "consensus/service/unit.h"
@@ -56,7 +58,7 @@ static void expect_verdict(const struct group_permit *permit, const char *permis
 		.group = *group_id(shop.group),
 		.key = mesh_key(),
 		.is_key_public = true});
-	shop.group->state = log_state_new();
+	shop.group->state = settings_is_edit(request.bytes) ? collection_new(&(struct collection_shape){0}) : log_state_new();
 	permit_set(shop.mesh->node[MEMBER].groups, group_id(shop.group), permit);
 	shop.mesh->node[CALLER].certificate = permission ? &certificate : NULL;
 	request.ticket = 1;
@@ -96,6 +98,7 @@ static void each_request_needs_its_verb(void **state)
 		{{.kind = REQUEST_PROPOSE, .bytes = bytes_of_text("put"), .unit = unit_position(1, 2)}, WRITE},
 		{{.kind = REQUEST_PROPOSE, .bytes = bytes_of_text("pause")}, SERVE},
 		{{.kind = REQUEST_PROPOSE, .bytes = bytes_of_text("pause"), .unit = unit_position(1, 2)}, SERVE},
+		{{.kind = REQUEST_PROPOSE, .bytes = bytes_of_text("\x82\x18\xff\xa0")}, SERVE}, /* an edit of settings */
 		{{.kind = REQUEST_LEAVE}, SERVE},
 		{{.kind = REQUEST_ADMIN, .verb = VERB_DECLARE_DEAD}, SERVE},
 		{{.kind = REQUEST_ADMIN, .verb = VERB_DISCARD}, SERVE},

@@ -144,6 +144,7 @@ static void a_compared_push_replaces_only_an_equal_job(void **unused)
 	claim(&r, WALL);
 	assert_int_equal(push(&r, safe, "1 running other 1 a other 9 new z"), OUTCOME_MISMATCH);
 	assert_true(bytes_equal(report_of(&r).names, words("running a new")));
+	assert_int_equal(report_of(&r).differing, 2);
 	assert_int_equal(push(&r, safe, "9 new z"), OUTCOME_FULL);
 	assert_int_equal(push(&r, safe | PQUEUE_IF_ABSENT, "1 a other"), OUTCOME_NOTHING);
 	assert_int_equal(push(&r, safe, "4 a x 1 b other"), OUTCOME_DONE);

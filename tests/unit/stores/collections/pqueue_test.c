@@ -372,7 +372,7 @@ static void bounded_updates_and_upserts_never_evict(void **state)
 	assert_entries(r, "00 b Z 01 c C 10 a A");
 }
 
-static void restore_of_more_than_the_capacity_is_refused(void **state)
+static void a_snapshot_loads_above_the_capacity(void **state)
 {
 	struct replicas *r = *state;
 	struct replicas *large = open_queue(TYPE_BYTES, 0);
@@ -380,7 +380,9 @@ static void restore_of_more_than_the_capacity_is_refused(void **state)
 
 	push_many(large, "1 a A 2 b B 3 c C 4 d D");
 	replicas_dump(&large->state, SIZE_MAX, &dump);
-	assert_int_equal(replicas_restore(&r->twin, buffer_bytes(&dump)), ERROR_MALFORMED);
+	assert_int_equal(replicas_restore(&r->twin, buffer_bytes(&dump)), OK);
+	assert_int_equal(r->twin.ops->count(r->twin.self), 4);
+	collection_check(&r->twin);
 	r->twin.ops->clear(r->twin.self);
 	buffer_fini(&dump);
 	replicas_close(large);
@@ -474,7 +476,7 @@ int main(void)
 		BOUNDED(bounded_insert_lower_than_all_is_refused),
 		BOUNDED(bounded_extend_evicts_multiple),
 		BOUNDED(bounded_updates_and_upserts_never_evict),
-		BOUNDED(restore_of_more_than_the_capacity_is_refused),
+		BOUNDED(a_snapshot_loads_above_the_capacity),
 		CASE(zeroes_in_priorities_keep_their_order),
 		cmocka_unit_test(numbers_as_priorities),
 	};

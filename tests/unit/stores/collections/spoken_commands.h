@@ -229,7 +229,7 @@ static const struct spoken spoken_commands[] = {
 	{"push of another value", 0,
 		"83183206528400456f74686572436b6579456f74686572"},
 	{"push of another value", 1,
-		"83020082404483000000"},
+		"8302008240458400000001"},
 };
 
 #endif

@@ -6,6 +6,7 @@
 #define TESTS_UNSENT_COMMANDS_H
 
 #include "core/wire/cbor.h"
+#include "stores/collections/lease.h"
 
 static inline void unsent_command(struct buffer *out, unsigned op, struct bytes argument)
 {
@@ -47,6 +48,17 @@ static inline void set_rank(struct buffer *out, struct bytes key)
 static inline void pqueue_remove(struct buffer *out, struct bytes key)
 {
 	unsent_command(out, 5, key); /* PQUEUE_REMOVE */
+}
+
+/* Like lease_claim, but the lease is LEASE_SINGLE. LARGE: as for pqueue_take_min. */
+static inline void lease_take(struct buffer *out, const struct lease_take *take)
+{
+	cbor_put_array(out, 5);
+	cbor_put_uint(out, 36); /* HOLD_TAKE */
+	cbor_put_id(out, &take->holder);
+	cbor_put_bool(out, take->highest);
+	cbor_put_uint(out, take->tries_max);
+	cbor_put_bytes(out, take->host);
 }
 
 static inline void vec_push(struct buffer *out, struct bytes value)

@@ -40,7 +40,7 @@ static void each_history_has_one_generation(void **unused)
 	later.created++;
 	assert_true(adopt(&registry, &on_two_hosts).generation == generation);
 	assert_true(adopt(&registry, &later).generation != generation);
-	assert_true(tombstones_add(&registry.tombstones, (struct tombstone){generation, 1}));
+	assert_true(tombstones_add(&registry.tombstones, (struct tombstone){.generation = generation, .time = 1}));
 	assert_true(adopt(&registry, &on_two_hosts).generation != generation);
 	tombstones_fini(&registry.tombstones);
 }
@@ -81,6 +81,30 @@ static void a_host_with_a_serve_line_keeps_its_copy(void **unused)
 	assert_int_equal(pool_step(&input, &next), ACTION_HAND_OVER);
 }
 
+static void an_empty_copy_withdraws_the_line_of_its_lost_disk(void **unused)
+{
+	struct pool_record record = adopt(&(struct registry){0}, &on_two_hosts), next;
+	struct step_input input = {.self = &self, .record = &record, .copy = STEP_HAS_COPY, .predecessor = POOL_HOSTS_MAX};
+
+	(void)unused;
+	assert_int_equal(pool_step(&input, &next), ACTION_KEEP); /* it is not open yet */
+	input.status.has_no_vote = true;
+	assert_int_equal(pool_step(&input, &next), ACTION_WRITE);
+	assert_int_equal(next.host[0].line, LINE_NONE);
+}
+
+static void a_host_that_must_leave_still_completes_its_adoption(void **unused)
+{
+	struct pool_record record = adopt(&(struct registry){0}, &on_two_hosts), next;
+	const struct step_input input = {.self = &self, .record = &record, .predecessor = POOL_HOSTS_MAX};
+
+	(void)unused;
+	record.host[0].state = POOL_HOST_LEAVING;
+	assert_int_equal(pool_step(&input, &next), ACTION_JOIN);
+	record.host[0].line = LINE_NONE;
+	assert_int_equal(pool_step(&input, &next), ACTION_KEEP);
+}
+
 static void a_tombstone_spares_a_directory_without_its_record(void **unused)
 {
 	struct pool_record record = adopt(&(struct registry){0}, &on_two_hosts), next;
@@ -100,6 +124,8 @@ int main(void)
 		cmocka_unit_test(each_history_has_one_generation),
 		cmocka_unit_test(every_host_must_be_up_and_in_the_pool),
 		cmocka_unit_test(a_host_with_a_serve_line_keeps_its_copy),
+		cmocka_unit_test(an_empty_copy_withdraws_the_line_of_its_lost_disk),
+		cmocka_unit_test(a_host_that_must_leave_still_completes_its_adoption),
 		cmocka_unit_test(a_tombstone_spares_a_directory_without_its_record),
 	};
 

@@ -45,7 +45,7 @@ static void a_write_fails_if_the_registry_has_changed_since_it_was_planned(void 
 	assert_int_equal(apply(&state, &first), 1);
 	assert_int_equal(apply(&state, &second), 0);
 	assert_int_equal(apply(&state, &stale), 0);
-	registry_bury(&first, (struct tombstone){1, 1000});
+	registry_bury(&first, (struct tombstone){.generation = 1, .time = 1000});
 	assert_int_equal(apply(&state, &first), 1);
 	registry_put(&late, registry, &one, IF_UNCHANGED);
 	assert_int_equal(apply(&state, &late), 0);
@@ -64,7 +64,7 @@ static void a_snapshot_restores_records_and_tombstones(void **unused)
 
 	(void)unused;
 	registry_put(&changes, registry_of(&state), &record, IF_NONE_ADDED);
-	registry_bury(&changes, (struct tombstone){8, 1000});
+	registry_bury(&changes, (struct tombstone){.generation = 8, .time = 1000});
 	assert_int_equal(apply(&state, &changes), 2);
 	void *frozen = state.ops->freeze(state.self);
 
@@ -88,18 +88,18 @@ static void only_the_newest_tombstones_are_kept(void **unused)
 
 	(void)unused;
 	for (uint64_t n = 1; n <= TOMBSTONES_MAX + 1; n++)
-		assert_true(tombstones_add(&set, (struct tombstone){n, tombstones_next_time(&set, 5)}));
+		assert_true(tombstones_add(&set, (struct tombstone){.generation = n, .time = tombstones_next_time(&set, 5)}));
 	assert_int_equal(tombstones_count(&set), TOMBSTONES_MAX);
 	assert_false(tombstones_have(&set, 1));
-	assert_false(tombstones_add(&set, (struct tombstone){1, 5}));
+	assert_false(tombstones_add(&set, (struct tombstone){.generation = 1, .time = 5}));
 	tombstones_fini(&set);
 }
 
 static void the_plan_prefers_a_new_zone_and_uses_a_host_name_once(void **unused)
 {
-	const struct pool_candidate pool[] = {{{{1}}, "a", "x", 1, 900, OBSTACLE_NONE},
-		{{{2}}, "a", "y", 1, 800, OBSTACLE_NONE}, {{{3}}, "b", "x", 1, 700, OBSTACLE_NONE},
-		{{{4}}, "c", "z", 1, 100, OBSTACLE_NONE}, {{{5}}, "d", "w", 1, 999, OBSTACLE_DRAIN}};
+	const struct pool_candidate pool[] = {{.peer = {{1}}, "a", "x", 1, 900, OBSTACLE_NONE},
+		{.peer = {{2}}, "a", "y", 1, 800, OBSTACLE_NONE}, {.peer = {{3}}, "b", "x", 1, 700, OBSTACLE_NONE},
+		{.peer = {{4}}, "c", "z", 1, 100, OBSTACLE_NONE}, {.peer = {{5}}, "d", "w", 1, 999, OBSTACLE_DRAIN}};
 	struct pool_record record = record_of(1);
 	const struct registry empty = {0};
 	struct pool_census census;
@@ -126,8 +126,8 @@ static void look(void *self, const struct pool_spec *spec, enum pool_purpose pur
 
 static void a_full_target_is_exchanged_for_another(void **unused)
 {
-	struct pool_candidate pool[] = {{{{1}}, "a", "", 1, 0, OBSTACLE_DRAIN}, {{{2}}, "b", "", 1, 0, OBSTACLE_ROOM},
-		{{{3}}, "c", "", 1, 0, OBSTACLE_ROOM}};
+	struct pool_candidate pool[] = {{.peer = {{1}}, "a", "", 1, 0, OBSTACLE_DRAIN},
+		{.peer = {{2}}, "b", "", 1, 0, OBSTACLE_ROOM}, {.peer = {{3}}, "c", "", 1, 0, OBSTACLE_ROOM}};
 	const struct pool_planner source = {.look = look, .self = pool};
 	const struct registry registry = {.planner = &source};
 	struct pool_record record = record_of(1);
@@ -150,7 +150,7 @@ static void a_tombstone_covers_only_the_archives_of_its_store(void **unused)
 	struct tombstones destroyed = {0};
 
 	(void)unused;
-	assert_true(tombstones_add(&destroyed, (struct tombstone){0x0123456789abcdef, 1}));
+	assert_true(tombstones_add(&destroyed, (struct tombstone){.generation = 0x0123456789abcdef, .time = 1}));
 	assert_true(pool_file_is_remnant("archive-0123456789-1", &destroyed));
 	assert_true(pool_file_is_remnant("damaged-0123456789-1", &destroyed));
 	assert_false(pool_file_is_remnant("archive-0123456788-1", &destroyed));
@@ -160,6 +160,20 @@ static void a_tombstone_covers_only_the_archives_of_its_store(void **unused)
 	tombstones_fini(&destroyed);
 }
 
+static void the_name_of_an_archive_identifies_its_group(void **unused)
+{
+	const struct id group = {{0x01, 0x23, 0x45, 0x67, 0x89, 0xab}};
+	uint64_t owner = 0;
+
+	(void)unused;
+	assert_true(pool_file_find_owner("records-0123456789-1", &owner));
+	assert_int_equal(owner, pool_file_owner_of(&group));
+	assert_true(pool_file_find_owner("archive-0123456788-0123456789.snapshot", &owner));
+	assert_int_not_equal(owner, pool_file_owner_of(&group));
+	assert_false(pool_file_find_owner("damaged-0123456789-1", &owner));
+	assert_false(pool_file_find_owner("archive-01234", &owner));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -167,6 +181,7 @@ int main(void)
 		cmocka_unit_test(a_snapshot_restores_records_and_tombstones),
 		cmocka_unit_test(a_full_target_is_exchanged_for_another),
 		cmocka_unit_test(a_tombstone_covers_only_the_archives_of_its_store),
+		cmocka_unit_test(the_name_of_an_archive_identifies_its_group),
 		cmocka_unit_test(only_the_newest_tombstones_are_kept),
 		cmocka_unit_test(the_plan_prefers_a_new_zone_and_uses_a_host_name_once),
 	};

@@ -1,5 +1,6 @@
 /* stream_state_test.c - the state machine of a replicated stream. */
 #include "tests/unit/streams/replica/stream_bench.h"
+#include "consensus/state/settings_wire.h"
 #include "core/wire/skill.h"
 
 #include "stores/collections/sequence.h"
@@ -203,6 +204,32 @@ static void a_numbered_batch_needs_its_mark_and_room_for_its_name(void **unused)
 	state.ops->free(state.self);
 }
 
+static enum error prepare_edit(const struct state *state, struct store_settings edit)
+{
+	struct buffer encoded = {0}, prepared = {0};
+
+	settings_edit_encode(&edit, &encoded);
+	enum error error = state->ops->prepare(state->self, &(struct state_proposer){0}, buffer_bytes(&encoded), &prepared);
+
+	buffer_fini(&encoded);
+	buffer_fini(&prepared);
+	return error;
+}
+
+static void a_new_retention_waits_for_the_end_of_a_restore(void **unused)
+{
+	const struct store_settings keep = {SETTING_BIT(SETTING_KEEP), .keep = {1024, MSEC_NEVER}};
+	struct state state = started(1, STREAM_KEEP_ALL);
+
+	(void)unused;
+	apply(&state, (struct stream_command){STREAM_RESTORE_BEGIN, .id = id_of(9)});
+	assert_int_equal(prepare_edit(&state, keep), ERROR_BUSY);
+	assert_int_equal(prepare_edit(&state, (struct store_settings){SETTING_BIT(SETTING_ATTEMPTS), .attempts = 2}), OK);
+	apply(&state, (struct stream_command){STREAM_RESTORE_END, .id = id_of(9)});
+	assert_int_equal(prepare_edit(&state, keep), OK);
+	state.ops->free(state.self);
+}
+
 static void a_restore_replaces_the_marks_and_hides_them_until_its_end(void **unused)
 {
 	static const uint8_t items[] = {0x45, 4, 0x82, 0x41, 'a', 7}, listed[] = {0x82, 0, 0x45, 0x44, 0x82, 0x41, 'a', 7};
@@ -262,6 +289,7 @@ int main(void)
 		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
 		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
 		cmocka_unit_test(a_numbered_batch_needs_its_mark_and_room_for_its_name),
+		cmocka_unit_test(a_new_retention_waits_for_the_end_of_a_restore),
 		cmocka_unit_test(a_restore_replaces_the_marks_and_hides_them_until_its_end),
 		cmocka_unit_test(the_retry_of_an_evicted_publisher_is_refused),
 		cmocka_unit_test(a_checkpoint_needs_its_term_and_the_expected_version),

@@ -1,0 +1,48 @@
+/* limit_advice.c - see limit_advice.h. The refusal has been reported, so a failure here stays silent. */
+#include "cmd/mosaik-collections/limit_advice.h"
+
+#include "cmd/shared/client/remote_settings.h"
+#include "cmd/shared/options/setting_text.h"
+#include "consensus/state/store_limits.h"
+
+static void print_raise(const struct remote *remote, const struct store_info *info, enum setting limit, uint64_t refused)
+{
+	const struct store_settings raised = store_limits_raise(info, limit, refused);
+	char text[SETTING_TEXT_SIZE], command[ADVICE_SIZE];
+
+	if (raised.named != 0)
+		inform("its %s is %s; to raise it, run %s", setting_rows[limit].name,
+			setting_text_format(&info->settings, limit, text), remote_settings_advise(remote, &raised, command));
+}
+
+void limit_advice_print_quota(struct remote *remote, uint64_t refused)
+{
+	char text[SETTING_TEXT_SIZE];
+	struct store_info info;
+
+	if (remote_settings_query(remote, QUERY_LOCAL, &info) != OK)
+		return;
+	if (store_limits_replica_binds(&info)) {
+		info.settings.quota = info.replica_quota;
+		inform("a replica is served with --quota %s; raise or remove that option, and restart the replica",
+			setting_text_format(&info.settings, SETTING_QUOTA, text));
+	} else {
+		print_raise(remote, &info, SETTING_QUOTA, refused);
+	}
+}
+
+void limit_advice_print_capacity(struct remote *remote, const struct push_conditions *push, uint64_t refused)
+{
+	struct store_info info;
+
+	if (remote_settings_query(remote, QUERY_LOCAL, &info) != OK)
+		info = (struct store_info){0};
+	if (info.settings.capacity > 0 && info.entries > info.settings.capacity) {
+		inform("the queue is above its capacity, so it accepts no new job and evicts none");
+	} else if (push->evict) {
+		return;
+	} else if (!push->no_evict) {
+		inform("--evict would remove the ready job with the lowest priority");
+	}
+	print_raise(remote, &info, SETTING_CAPACITY, refused);
+}

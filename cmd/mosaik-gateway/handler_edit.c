@@ -1,0 +1,74 @@
+/* handler_edit.c - changes the settings in a store's log. For a placement, handler_placement.c runs before and after it. */
+#include "cmd/mosaik-gateway/handlers.h"
+
+#include "client/group/settings_edit.h"
+
+struct edit_task {
+	enum { EDIT_READS, EDIT_PROPOSES } phase;
+	struct store_info info; /* zero from a replica of 0.7 */
+	struct pool_call call; /* of handler_placement.c; without a verb, the registry has no part */
+};
+
+static void step(struct task *task)
+{
+	struct edit_task *self = task->state;
+
+	if (self->phase == EDIT_READS && handler_info_query(task))
+		return;
+	self->phase = EDIT_PROPOSES;
+	enum error error = settings_edit_prepare(&self->info, &task->request.settings.given, &task->command);
+
+	if (error == OK) {
+		task_propose(task);
+	} else if (error == ERROR_NOT_ALLOWED) {
+		api_fail(&task->error, 409, "served", "only a placed store has 'replicas' and 'on'");
+		task_finish(task);
+	} else {
+		task_fail(task, error);
+	}
+}
+
+static void on_result(struct task *task, struct bytes result)
+{
+	const struct edit_task *self = task->state;
+	struct pool_call call = self->call;
+	enum error error = settings_edit_judge(&self->info, result, &call.progress.request.edit_index);
+
+	if (error == ERROR_BUSY) {
+		api_fail(&task->error, 503, "busy", "the store does not accept these settings now");
+		task_finish(task);
+	} else if (error != OK) {
+		task_fail(task, error);
+	} else if (call.progress.request.verb == POOL_SCALE) {
+		handler_placement_continue(task, &call);
+	} else {
+		buffer_append(&task->output, bytes_of_text("{}\n"));
+		task_finish(task);
+	}
+}
+
+static void on_answer(struct task *task, const struct client_fact *answer)
+{
+	struct edit_task *self = task->state;
+
+	if (answer->reason != OK)
+		task_retry(task, answer->reason); /* a stream is busy until its leader has opened it */
+	else if (self->phase == EDIT_PROPOSES)
+		on_result(task, answer->bytes);
+	else if (store_info_decode(answer->bytes, &self->info) == OK)
+		self->phase = EDIT_PROPOSES;
+	else
+		task_fail(task, ERROR_MALFORMED);
+}
+
+const struct task_handler handler_edit = {
+	.size = sizeof(struct edit_task), .step = step, .on_answer = on_answer, .takes_failures = true};
+
+void handler_edit_continue(struct task *task, const struct pool_call *call)
+{
+	const struct edit_task next = {.call = *call};
+
+	task_hand_over(task, &handler_edit);
+	*(struct edit_task *)task->state = next;
+	task_turn_to(task, API_ASKS_TARGET);
+}

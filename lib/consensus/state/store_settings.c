@@ -1,0 +1,277 @@
+/* store_settings.c - see store_settings.h. */
+#include "consensus/state/store_settings.h"
+
+#include <string.h>
+
+#include "core/base/check.h"
+#include "core/base/text.h"
+#include "core/wire/cbor.h"
+
+#define KEYS_MAX 64 /* in an encoding, including those of later versions */
+#define COLLECTIONS "map vec set cell once pqueue"
+#define ALL_KINDS COLLECTIONS " stream"
+#define AT(field) offsetof(struct store_settings, field)
+
+_Static_assert(SETTINGS <= 32, "a set of settings has 32 bits");
+
+const struct setting_row setting_rows[SETTINGS] = {
+	[SETTING_TYPES] = {"types", COLLECTIONS, SETTING_AS_TYPES, SETTING_IS_IN_ID, AT(types), .most = SETTING_TYPES_MAX,
+		.value = "TYPES", .help = "set the types: bytes str u64 i64 f64 bool json"},
+	[SETTING_TIMING] = {"timing", ALL_KINDS, SETTING_AS_TIMING, SETTING_IS_IN_ID, AT(timing), .most = STORE_TIMING_WAN,
+		.help = "set the Raft timeouts"},
+	[SETTING_REPLICAS] = {"replicas", ALL_KINDS, SETTING_AS_ODD_COUNT, SETTING_IS_EDITABLE | SETTING_IS_PLACED,
+		AT(replicas), .least = 1, .most = SETTING_REPLICAS_MAX, .value = "N", .help = "place 1, 3 or 5 replicas"},
+	[SETTING_ON] = {"on", ALL_KINDS, SETTING_AS_TAG, SETTING_IS_EDITABLE | SETTING_IS_PLACED | SETTING_TAKES_NONE, AT(tag),
+		.most = SETTING_TAG_MAX, .value = "TAG", .help = "use only hosts with this tag"},
+	[SETTING_QUOTA] = {"quota", COLLECTIONS, SETTING_AS_SIZE, SETTING_IS_EDITABLE | SETTING_TAKES_NONE, AT(quota),
+		.least = SETTING_QUOTA_MIN, .most = UINT64_MAX, .value = "SIZE",
+		.help = "refuse writes that grow a store beyond SIZE"},
+	[SETTING_CAPACITY] = {"capacity", "pqueue", SETTING_AS_COUNT,
+		SETTING_IS_EDITABLE | SETTING_IS_IN_ID | SETTING_TAKES_NONE, AT(capacity), .least = 1, .most = UINT64_MAX,
+		.value = "N", .help = "limit the queue to N entries"},
+	[SETTING_KEEP] = {"keep", "stream", SETTING_AS_RETENTION, SETTING_IS_EDITABLE | SETTING_TAKES_NONE, AT(keep),
+		.value = "LIMIT", .help = "size, age, both or all; deletes unread records too"},
+	[SETTING_ATTEMPTS] = {"attempts", "stream", SETTING_AS_COUNT, SETTING_IS_EDITABLE, AT(attempts), .least = 1,
+		.most = UINT64_MAX, .fallback = 5, .value = "N", .help = "fail a record after N attempts (default 5)"},
+};
+
+/* ---- one field ---- */
+
+/* Forms with the same storage differ only as text. */
+enum storage { STORED_NUMBER, STORED_TEXT, STORED_RETENTION };
+
+static enum storage storage_of(enum setting setting)
+{
+	enum setting_form form = setting_rows[setting].form;
+
+	if (form == SETTING_AS_TYPES || form == SETTING_AS_TAG)
+		return STORED_TEXT;
+	return form == SETTING_AS_RETENTION ? STORED_RETENTION : STORED_NUMBER;
+}
+
+static bool is_equal(const struct store_settings *a, const struct store_settings *b, enum setting setting)
+{
+	if (storage_of(setting) == STORED_TEXT)
+		return strcmp(store_settings_text(a, setting), store_settings_text(b, setting)) == 0;
+	if (storage_of(setting) == STORED_RETENTION)
+		return a->keep.bytes == b->keep.bytes && a->keep.age == b->keep.age;
+	return store_settings_number(a, setting) == store_settings_number(b, setting);
+}
+
+static void copy(struct store_settings *to, const struct store_settings *from, enum setting setting)
+{
+	if (storage_of(setting) == STORED_TEXT)
+		store_settings_set_text(to, setting, bytes_of_text(store_settings_text(from, setting)));
+	else if (storage_of(setting) == STORED_RETENTION)
+		to->keep = from->keep;
+	else
+		store_settings_set_number(to, setting, store_settings_number(from, setting));
+	to->named |= SETTING_BIT(setting);
+}
+
+static bool is_in_range(const struct store_settings *settings, enum setting setting)
+{
+	if (storage_of(setting) == STORED_TEXT)
+		return text_is_printable(bytes_of_text(store_settings_text(settings, setting)));
+	if (storage_of(setting) == STORED_RETENTION)
+		return settings->keep.bytes > 0 && settings->keep.age > 0;
+	uint64_t number = store_settings_number(settings, setting);
+
+	return (number == 0 && (setting_rows[setting].traits & SETTING_TAKES_NONE)) || store_settings_allows(setting, number);
+}
+
+static void put_value(struct buffer *out, const struct store_settings *settings, enum setting setting)
+{
+	if (storage_of(setting) == STORED_TEXT) {
+		cbor_put_text(out, bytes_of_text(store_settings_text(settings, setting)));
+	} else if (storage_of(setting) == STORED_RETENTION) {
+		cbor_put_array(out, 2);
+		cbor_put_uint(out, settings->keep.bytes);
+		cbor_put_uint(out, (uint64_t)settings->keep.age);
+	} else {
+		cbor_put_uint(out, store_settings_number(settings, setting));
+	}
+}
+
+static void get_value(struct cbor *in, enum setting setting, struct store_settings *out)
+{
+	if (storage_of(setting) == STORED_TEXT) {
+		struct bytes text = cbor_text(in);
+
+		if (text.size <= setting_rows[setting].most && text_is_printable(text))
+			store_settings_set_text(out, setting, text);
+		else
+			cbor_fail(in);
+	} else if (storage_of(setting) == STORED_RETENTION) {
+		cbor_array_of(in, 2);
+		out->keep.bytes = cbor_uint(in);
+		out->keep.age = (msec)cbor_uint_up_to(in, MSEC_NEVER);
+		out->named |= SETTING_BIT(setting);
+	} else {
+		store_settings_set_number(out, setting, cbor_uint_up_to(in, setting_rows[setting].most));
+	}
+}
+
+/* ---- sets of settings ---- */
+
+uint32_t store_settings_of_kind(const char *kind)
+{
+	uint32_t set = 0;
+
+	SETTING_EACH (setting)
+		for (struct bytes rest = bytes_of_text(setting_rows[setting].kinds); rest.size > 0;)
+			if (text_is(text_take(&rest, " "), kind))
+				set |= SETTING_BIT(setting);
+	return set;
+}
+
+uint32_t store_settings_with(enum setting_trait trait)
+{
+	uint32_t set = 0;
+
+	SETTING_EACH (setting)
+		if (setting_rows[setting].traits & trait)
+			set |= SETTING_BIT(setting);
+	return set;
+}
+
+uint32_t store_settings_differences(const struct store_settings *wanted, const struct store_settings *present)
+{
+	uint32_t set = 0;
+
+	SETTING_EACH (setting)
+		if (store_settings_has(wanted, setting) && !is_equal(wanted, present, setting))
+			set |= SETTING_BIT(setting);
+	return set;
+}
+
+struct store_settings store_settings_defaults(const char *kind)
+{
+	struct store_settings all = {.named = store_settings_of_kind(kind), .keep = {UINT64_MAX, MSEC_NEVER}};
+
+	SETTING_EACH (setting)
+		if (store_settings_has(&all, setting) && storage_of(setting) == STORED_NUMBER)
+			store_settings_set_number(&all, setting, setting_rows[setting].fallback);
+	return store_settings_select(&all, all.named);
+}
+
+bool store_settings_has(const struct store_settings *settings, enum setting setting)
+{
+	return (settings->named & SETTING_BIT(setting)) != 0;
+}
+
+bool store_settings_equal(const struct store_settings *a, const struct store_settings *b)
+{
+	return a->named == b->named && store_settings_differences(a, b) == 0;
+}
+
+void store_settings_apply(struct store_settings *settings, const struct store_settings *edit)
+{
+	ASSERT(settings != edit);
+	SETTING_EACH (setting)
+		if (store_settings_has(edit, setting))
+			copy(settings, edit, setting);
+}
+
+struct store_settings store_settings_select(const struct store_settings *settings, uint32_t set)
+{
+	struct store_settings selected = {0};
+
+	SETTING_EACH (setting)
+		if (settings->named & set & SETTING_BIT(setting))
+			copy(&selected, settings, setting);
+	return selected;
+}
+
+uint64_t store_settings_number(const struct store_settings *settings, enum setting setting)
+{
+	uint64_t number;
+
+	ASSERT(storage_of(setting) == STORED_NUMBER);
+	memcpy(&number, (const char *)settings + setting_rows[setting].offset, sizeof number);
+	return number;
+}
+
+const char *store_settings_text(const struct store_settings *settings, enum setting setting)
+{
+	ASSERT(storage_of(setting) == STORED_TEXT);
+	return (const char *)settings + setting_rows[setting].offset;
+}
+
+void store_settings_set_number(struct store_settings *settings, enum setting setting, uint64_t number)
+{
+	ASSERT(storage_of(setting) == STORED_NUMBER);
+	memcpy((char *)settings + setting_rows[setting].offset, &number, sizeof number);
+	settings->named |= SETTING_BIT(setting);
+}
+
+void store_settings_set_text(struct store_settings *settings, enum setting setting, struct bytes text)
+{
+	uint8_t *field = (uint8_t *)settings + setting_rows[setting].offset;
+
+	ASSERT(storage_of(setting) == STORED_TEXT && text.size <= setting_rows[setting].most);
+	memset(field, 0, setting_rows[setting].most + 1);
+	(void)bytes_move_to(&text, field);
+	settings->named |= SETTING_BIT(setting);
+}
+
+bool store_settings_allows(enum setting setting, uint64_t number)
+{
+	const struct setting_row *row = &setting_rows[setting];
+
+	return number >= row->least && number <= row->most && (row->form != SETTING_AS_ODD_COUNT || number % 2 == 1);
+}
+
+uint32_t store_settings_invalid(const struct store_settings *settings, const char *kind)
+{
+	uint32_t set = settings->named & ~store_settings_of_kind(kind);
+
+	SETTING_EACH (setting)
+		if (store_settings_has(settings, setting) && !is_in_range(settings, setting))
+			set |= SETTING_BIT(setting);
+	return set;
+}
+
+/* ---- the encoding ---- */
+
+void store_settings_put(struct buffer *out, const struct store_settings *settings)
+{
+	size_t count = 0;
+
+	ASSERT(settings->named >> (SETTINGS - 1) <= 1);
+	SETTING_EACH (setting)
+		count += store_settings_has(settings, setting);
+	cbor_put_map(out, count);
+	SETTING_EACH (setting) {
+		if (!store_settings_has(settings, setting))
+			continue;
+		cbor_put_uint(out, setting);
+		put_value(out, settings, setting);
+	}
+}
+
+void store_settings_get(struct cbor *in, struct store_settings *out)
+{
+	*out = (struct store_settings){0};
+	for (size_t left = cbor_map(in, KEYS_MAX); left > 0; left--) {
+		uint64_t key = cbor_uint(in);
+
+		if (key < SETTINGS)
+			get_value(in, (enum setting)key, out);
+		else
+			cbor_skip(in);
+	}
+}
+
+enum error store_settings_decode(struct bytes encoded, struct store_settings *out)
+{
+	struct store_settings settings;
+	struct cbor in;
+
+	cbor_init(&in, encoded);
+	store_settings_get(&in, &settings);
+	if (cbor_end(&in) != OK)
+		return ERROR_MALFORMED;
+	*out = settings;
+	return OK;
+}

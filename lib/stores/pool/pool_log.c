@@ -1,0 +1,71 @@
+/* pool_log.c - see pool_log.h. */
+#include "stores/pool/pool_log.h"
+
+#include "core/base/minmax.h"
+#include "stores/pool/pool_settings.h"
+
+struct store_settings pool_log_missing(const struct pool_log *log, const struct pool_record *record,
+	const struct pool_record *stored)
+{
+	/* The state has these two from its start. */
+	uint32_t wanted = store_settings_with(SETTING_IS_EDITABLE) &
+		~(SETTING_BIT(SETTING_CAPACITY) | SETTING_BIT(SETTING_KEEP));
+	struct store_settings settings = pool_settings_from_spec(&record->spec);
+
+	settings.replicas = u64_max(settings.replicas, stored->spec.replicas);
+	if (record->has_default_replicas)
+		wanted &= ~SETTING_BIT(SETTING_REPLICAS);
+	/* The store would reject the entry, and its leader would repeat it forever. */
+	wanted &= ~store_settings_invalid(&settings, record->spec.kind);
+	return store_settings_select(&settings, wanted & ~log->settings.named);
+}
+
+static bool is_current(const struct pool_log *log, const struct pool_record *record)
+{
+	const struct store_settings copied = pool_settings_from_record(record);
+
+	return record->index >= log->changed_index && store_settings_differences(&log->settings, &copied) == 0;
+}
+
+static bool may_replace(const struct replica_status *status, const struct pool_record *record)
+{
+	if (!id_equal(&record->history, &status->history))
+		return !status->has_rival;
+	return record->index <= status->log.index && !is_current(&status->log, record);
+}
+
+static void copy_settings(const struct replica_status *status, struct pool_record *record)
+{
+	struct store_settings settings = pool_settings_from_record(record);
+	const struct pool_spec founded = record->spec;
+
+	store_settings_apply(&settings, &status->log.settings);
+	record->spec = pool_settings_to_spec(founded.kind, founded.name, &settings);
+	record->spec.capacity = founded.capacity;
+	record->capacity = settings.capacity;
+	record->has_default_replicas &= !store_settings_has(&status->log.settings, SETTING_REPLICAS);
+	record->history = status->history;
+	record->index = status->log.index;
+}
+
+enum pool_action pool_log_step(const struct step_input *input, struct pool_record *record)
+{
+	if (!input->is_upgraded || !input->status.log.is_editable)
+		return ACTION_KEEP;
+	if (pool_log_missing(&input->status.log, record, input->stored).named != 0)
+		return ACTION_ADD_SETTINGS;
+	if (!may_replace(&input->status, record))
+		return ACTION_KEEP;
+	copy_settings(&input->status, record);
+	return ACTION_WRITE;
+}
+
+uint8_t pool_log_replicas(const struct step_input *input)
+{
+	const struct store_settings *logged = &input->status.log.settings;
+	uint8_t recorded = (input->record ? input->record : input->stored)->spec.replicas;
+
+	if (store_settings_has(logged, SETTING_REPLICAS))
+		return (uint8_t)u64_max(recorded, logged->replicas);
+	return (uint8_t)u64_max(recorded, input->is_upgraded && input->stored ? input->stored->spec.replicas : 0);
+}

@@ -1,0 +1,43 @@
+/* pool_trust.c - see pool_trust.h. */
+#include "stores/pool/pool_trust.h"
+
+void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record)
+{
+	if (!record || id_is_zero(&record->history))
+		return;
+	if (!id_equal(&record->history, &known->history) || record->index > known->index)
+		*known = (struct pool_commit){record->history, record->index};
+}
+
+bool pool_trust_is_outdated(const struct pool_commit *known, const struct replica_status *status)
+{
+	return status->is_sole_voter && id_equal(&known->history, &status->history) && known->index > status->last;
+}
+
+bool pool_trust_is_of_record(const struct step_input *input)
+{
+	const struct id *recorded = &input->record->history;
+
+	return !input->status.has_rival && (id_is_zero(recorded) || id_equal(recorded, &input->status.history));
+}
+
+bool pool_trust_may_finalize(const struct step_input *input)
+{
+	const struct pool_record *record = input->record;
+	size_t own = pool_record_find(record, &input->self->peer);
+
+	return own < record->hosts && record->host[own].state != POOL_HOST_REMOVED && pool_trust_is_of_record(input) &&
+		record->index <= input->status.last;
+}
+
+struct id pool_trust_own_history(const struct pool_record *record, const struct id *peer)
+{
+	size_t own = pool_record_find(record, peer);
+
+	return own < record->hosts && record->host[own].state != POOL_HOST_JOINING ? record->history : (struct id){{0}};
+}
+
+bool pool_trust_must_keep(enum pool_destruction destruction, enum replica_content content)
+{
+	return destruction == DESTRUCTION_OF_UNUSED && content == CONTENT_MAY_BE_DATA;
+}

@@ -1,0 +1,34 @@
+/*
+ * pool_trust.h - decides how far the pool believes a copy that may be old, as after the restore of a disk snapshot.
+ *
+ * Raft protects a voter among several. A copy whose log makes it the sole voter needs no other member to lead, so only its
+ * record can show that the store has continued without it.
+ */
+#ifndef POOL_POOL_TRUST_H
+#define POOL_POOL_TRUST_H
+
+#include "stores/pool/pool_step.h"
+
+/* An index that a history has committed. All zero: none is known. */
+struct pool_commit {
+	struct id history;
+	uint64_t index;
+};
+
+/* Keeps the highest index of the record's history, because our replica of the registry may be rebuilt. record may be NULL. */
+void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record);
+bool pool_trust_is_outdated(const struct pool_commit *known, const struct replica_status *status); /* and the sole voter */
+
+/* These two need an input with a record. */
+bool pool_trust_is_of_record(const struct step_input *input); /* the copy has the store's only history */
+bool pool_trust_may_finalize(const struct step_input *input); /* its leader can tell that the store is unused */
+
+/*
+ * Returns the history that a directory without a placement may keep on this host, or zero for none. A host that is
+ * rolled back to before an adoption has such a directory. The target of a move always starts empty.
+ */
+struct id pool_trust_own_history(const struct pool_record *record, const struct id *peer);
+/* Whether the copy of a destroyed store must be set aside instead of deleted. */
+bool pool_trust_must_keep(enum pool_destruction destruction, enum replica_content content);
+
+#endif

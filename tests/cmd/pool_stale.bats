@@ -1,0 +1,141 @@
+#!/usr/bin/env bats
+# Hosts of a pool that return with old copies.
+# tests/run: long
+# shellcheck disable=SC2154  # bats sets $stderr
+load helper
+load pool
+
+directory_of() { dirname "$(grep -lx "name $2" "$1"/*/label)"; }
+
+# Leaves all daemons stopped, and in `snapshot` the disk that h1 had as the only host of the map.
+scale_after_snapshot() {
+	start h1 --expect 3 -t first
+	for host in h2 h3; do start "$host" --expect 3; done
+	eventually mosaik map create conf --replicas 1 --on first
+	mosaik map put conf k old
+	stop h1
+	cp -a h1 snapshot
+	start h1 --expect 3 -t first
+	mosaik map edit conf --replicas 3 --on none -w "$(scaled 20)"
+	mosaik map put conf k new
+	eventually has_column conf replicas,up,state $'3\t3\tlive'
+	for host in h1 h2 h3; do stop "$host"; done
+}
+
+@test "an outdated sole voter accepts no write, and joins the other hosts when they return" {
+	scale_after_snapshot
+	store=$(directory_of h1 conf)
+	rm -r "$store" && cp -a "snapshot/${store#h1/}" "$store"
+	start h1 --expect 3 -t first
+	advises() { mosaik status | grep "map 'conf' has an outdated copy here; start its other hosts"; }
+	eventually advises
+	run ! mosaik map put conf k lost -W 1
+	for host in h2 h3; do start "$host" --expect 3; done
+	eventually mosaik status
+	[ "$(mosaik map get conf k)" = new ]
+}
+
+@test "an outdated sole voter that has confirmed writes without the registry is reported as a split" {
+	scale_after_snapshot
+	rm -r h1 && mv snapshot h1
+	start h1 --expect 3 -t first
+	mosaik map put conf alone 1 -w "$(scaled 20)"
+	for host in h2 h3; do start "$host" --expect 3; done
+	is_split() { mosaik status | grep "^split.*conf"; }
+	eventually is_split
+}
+
+@test "a returning host deletes a destroyed store without a quorum of the registry" {
+	three
+	start h4 --expect 3 -t old
+	eventually mosaik map create conf --replicas 1 --on old
+	mosaik map put conf k destroyed
+	crash h4
+	eventually mosaik node remove h4
+	mosaik map destroy conf --force
+	stop h2
+	stop h3
+	start h4 --expect 3 -t old
+	eventually has_copies 0
+	run ! mosaik map put conf k lost -W 1
+}
+
+@test "destroy without --force keeps the copy of an absent host only if that has data" {
+	three
+	mosaik map create used
+	mosaik map create unused
+	stop h2
+	mosaik map put used k v -w "$(scaled 20)"
+	start h2 --expect 3
+	eventually mosaik status
+	stop h3
+	mosaik map del used k -w "$(scaled 20)"
+	mosaik map destroy used
+	mosaik map destroy unused
+	start h3 --expect 3
+	eventually has_copies 1
+	eventually grep "renamed to '.*kept-" h3.err
+	for host in h1 h2 h3; do stop "$host"; done
+	kept=$(cd h3 && echo kept-*-1)
+	mkdir rescue
+	cp h3/bootstrap.key rescue
+	cp -a "h3/$kept" "rescue/${kept:5:64}"
+	mosaik map recover used --data rescue --from-survivors
+	start rescue
+	[ "$(mosaik map get used k -w "$(scaled 20)")" = v ]
+}
+
+@test "a target does not take over the directory of a retired store" {
+	for host in h1 h2; do start "$host" --expect 3; done
+	start h3 --expect 3 --serve 'map adopted --expect 1' --serve 'map created --expect 1'
+	for name in adopted created; do mosaik map put "$name" k retired -w "$(scaled 20)"; done
+	stop h3
+	for name in adopted created; do mosaik node dismiss "$name"; done
+	stop h1
+	start h1 --expect 3 --serve 'map adopted --expect 1'
+	start h3 --expect 3
+	mosaik map put adopted k current -w "$(scaled 20)"
+	eventually mosaik map adopt adopted
+	stop h1
+	start h1 --expect 3
+	eventually mosaik map scale adopted --replicas 3
+	[ "$(mosaik map get adopted k)" = current ]
+	grep -x 'name adopted' h3/kept-*/label
+	eventually mosaik map create created --replicas 3
+	[ "$(mosaik map len created)" = 0 ]
+}
+
+@test "the only copy of an adopted store survives the loss of its placement" {
+	for host in h2 h3; do start "$host" --expect 3; done
+	start h1 --expect 3 --serve 'map conf --expect 1'
+	mosaik map put conf k v -w "$(scaled 20)"
+	eventually mosaik map adopt conf
+	stop h1
+	start h1 --expect 3
+	eventually mosaik map edit conf --replicas 1
+	stop h1
+	rm "$(directory_of h1 conf)/placement"
+	start h1 --expect 3
+	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
+	run ! compgen -G 'h1/kept-*'
+}
+
+@test "the id of a stream names the same stream in create" {
+	start h1
+	mosaik stream create orders
+	mosaik stream create "$(mosaik catalog streams -j | jq -r 'select(.name == "orders").id')"
+	has_copies 1
+}
+
+@test "the stored sample with optional fields opens" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/pool-2.tar.gz"
+	use_sample_network stored
+	start h1
+	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
+	[ "$(mosaik consume orders --from begin --to end -w "$(scaled 20)")" = record ]
+	mosaik pqueue create jobs --capacity 20
+	is_kept() { grep -x 'name gone' h1/kept-*/label; }
+	eventually is_kept
+	run ! grep 'cannot read' h1.err
+	eventually mosaik status
+}

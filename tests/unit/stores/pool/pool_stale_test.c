@@ -1,0 +1,469 @@
+/* pool_stale_test.c - one agent whose copy may be outdated or destroyed. Its driver completes every task in the next turn. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/base/memory.h"
+#include "core/wire/skill.h"
+#include "stores/pool/pool_agent.h"
+
+#define GENERATION UINT64_C(0x1122334455667788)
+#define TURN_EVERY 50 /* msec */
+
+struct bench {
+	struct pool_agent agent;
+	struct state registry;
+	struct pool_planner planner;
+	msec now;
+	enum { QUORUM_IS_LOST, QUORUM_IS_UP } quorum;
+	struct replica_status status;
+	enum raft_sole_voter sole_voter;
+	unsigned open, finalized, started_empty, erased[ERASE_SET_ASIDE + 1];
+	unsigned copy_tasks, memory_tasks, reads; /* under way */
+	struct buffer command, file;
+};
+
+static const struct id history = {{9}};
+
+static void *open_replica(void *self, const struct pool_placement *placement)
+{
+	(void)placement;
+	((struct bench *)self)->open++;
+	return self;
+}
+
+static void update(void *self, void *replica, const struct pool_placement *placement)
+{
+	(void)placement;
+	assert_ptr_equal(self, replica);
+}
+
+static struct replica_status inspect(void *self, void *replica)
+{
+	assert_ptr_equal(self, replica);
+	return ((struct bench *)self)->status;
+}
+
+static enum pool_membership membership(void *self, void *replica, const struct id *peer)
+{
+	(void)peer;
+	assert_ptr_equal(self, replica);
+	return MEMBER_IS_IMPAIRED;
+}
+
+static void set_sole_voter(void *self, void *replica, enum raft_sole_voter setting)
+{
+	assert_ptr_equal(self, replica);
+	((struct bench *)self)->sole_voter = setting;
+}
+
+static void finalize(void *self, void *replica)
+{
+	assert_ptr_equal(self, replica);
+	((struct bench *)self)->finalized++;
+}
+
+static bool close_replica(void *self, void *replica, struct pool_voters *voters)
+{
+	assert_ptr_equal(self, replica);
+	*voters = (struct pool_voters){7, 1};
+	((struct bench *)self)->open--;
+	return true;
+}
+
+static void store(void *self, const struct pool_placement *placement)
+{
+	(void)placement;
+	((struct bench *)self)->copy_tasks++;
+}
+
+static void store_empty(void *self, const struct pool_placement *placement)
+{
+	((struct bench *)self)->started_empty++;
+	store(self, placement);
+}
+
+static void erase(void *self, const struct pool_record *record, enum pool_erasure erasure)
+{
+	(void)record;
+	((struct bench *)self)->erased[erasure]++;
+	((struct bench *)self)->copy_tasks++;
+}
+
+static void remember(void *self, const struct pool_memory *memory)
+{
+	struct bench *bench = self;
+
+	buffer_clear(&bench->file);
+	pool_memory_encode(memory, &bench->file);
+	bench->memory_tasks++;
+}
+
+static void read_registry(void *self)
+{
+	((struct bench *)self)->reads++;
+}
+
+static void propose(void *self, struct bytes command)
+{
+	buffer_assign(&((struct bench *)self)->command, command);
+}
+
+static void announce_destroyed(void *self, uint64_t generation, const struct pool_record *record)
+{
+	(void)self;
+	assert_true(!record || record->generation == generation);
+}
+
+static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
+{
+	(void)self;
+	(void)spec;
+	(void)purpose;
+	*out = (struct pool_view){.random = 1};
+}
+
+static void find_served(void *self, const struct pool_spec *spec, struct pool_served *out)
+{
+	out->unconfirmed = pool_agent_find_unconfirmed(&((struct bench *)self)->agent, spec);
+}
+
+/* Like the group, it refuses a command that needs the end of the upgrade. */
+static void commit(struct bench *bench, struct bytes command)
+{
+	const struct state *state = &bench->registry;
+	struct buffer result = {0};
+
+	assert_true(state->ops->needs(state->self, command) == 0 || registry_is_upgraded(registry_of(state)));
+	state->ops->apply(state->self, &(struct state_moment){0}, command, &result, NULL);
+	buffer_fini(&result);
+	pool_agent_wake(&bench->agent, bench->now);
+}
+
+static void commit_changes(struct bench *bench, struct registry_changes *changes)
+{
+	struct buffer command = {0};
+
+	registry_command(changes, &command);
+	commit(bench, buffer_bytes(&command));
+	buffer_fini(&command);
+}
+
+static void put(struct bench *bench, const struct pool_record *record)
+{
+	struct registry_changes changes = {0};
+
+	registry_put(&changes, registry_of(&bench->registry), record, IF_UNCHANGED);
+	commit_changes(bench, &changes);
+}
+
+static void run(struct bench *bench, msec span)
+{
+	for (msec until = bench->now + span; bench->now < until; bench->now += TURN_EVERY) {
+		for (; bench->copy_tasks > 0; bench->copy_tasks--)
+			pool_agent_on_disk(&bench->agent, bench->now, GENERATION, true);
+		for (; bench->memory_tasks > 0; bench->memory_tasks--)
+			pool_agent_on_disk(&bench->agent, bench->now, 0, true);
+		for (; bench->reads > 0; bench->reads--)
+			pool_agent_on_read(&bench->agent, bench->now, bench->quorum == QUORUM_IS_UP);
+		if (bench->command.size > 0) {
+			commit(bench, buffer_bytes(&bench->command));
+			buffer_clear(&bench->command);
+			pool_agent_on_result(&bench->agent, bench->now, true);
+		}
+		pool_agent_turn(&bench->agent, bench->now, &(struct agent_view){.registry = registry_of(&bench->registry)});
+	}
+}
+
+static struct pool_record record_of(uint8_t replicas)
+{
+	return (struct pool_record){.generation = GENERATION,
+		.spec = {"map", "conf", "str:str", .replicas = replicas},
+		.phase = POOL_LIVE,
+		.hosts = 1,
+		.host = {{.peer = {{1}}, .name = "a"}}};
+}
+
+/* stored: the record of the copy on its disk; NULL: it has none. */
+static struct bench *bench_new(const struct pool_record *stored)
+{
+	static const struct pool_driver_ops ops = {.open = open_replica,
+		.update = update,
+		.inspect = inspect,
+		.membership = membership,
+		.set_sole_voter = set_sole_voter,
+		.finalize = finalize,
+		.close = close_replica,
+		.store = store,
+		.store_empty = store_empty,
+		.erase = erase,
+		.remember = remember,
+		.read = read_registry,
+		.propose = propose,
+		.announce_destroyed = announce_destroyed};
+	struct bench *bench = memory_new(sizeof *bench);
+
+	bench->registry = registry_new();
+	bench->planner = (struct pool_planner){.look = look, .self = bench, .find_served = find_served};
+	bench->sole_voter = SOLE_VOTER_WAITS;
+	bench->status = (struct replica_status){.has_history = true, .history = history, .last = 10, .is_sole_voter = true};
+	registry_set_planner(&bench->registry, &bench->planner);
+	registry_set_capabilities(&bench->registry, SKILL_V0_8);
+	pool_agent_init(&bench->agent, 0, &(struct pool_self){{{1}}, "a", 1}, &(struct pool_memory){0});
+	pool_agent_attach(&bench->agent, &ops, bench);
+	if (stored)
+		pool_agent_add_copy(&bench->agent, &(struct pool_placement){.record = *stored});
+	return bench;
+}
+
+static void bench_free(struct bench *bench)
+{
+	pool_agent_fini(&bench->agent);
+	bench->registry.ops->free(bench->registry.self);
+	buffer_fini(&bench->command);
+	buffer_fini(&bench->file);
+	memory_free(bench);
+}
+
+static void receive(struct bench *bench, struct tombstones *set)
+{
+	struct buffer encoded = {0};
+
+	assert_true(pool_gossip_wants(&bench->agent.gossip, tombstones_digest(set)));
+	tombstones_encode(set, &encoded);
+	pool_agent_on_tombstones(&bench->agent, bench->now, buffer_bytes(&encoded));
+	assert_false(pool_gossip_wants(&bench->agent.gossip, tombstones_digest(set)));
+	buffer_fini(&encoded);
+	tombstones_fini(set);
+}
+
+static void receive_full_set(struct bench *bench)
+{
+	struct tombstones set = {0};
+
+	for (uint64_t n = 1; n <= TOMBSTONES_MAX; n++)
+		assert_true(tombstones_add(&set, (struct tombstone){.generation = n, .time = (msec)n}));
+	receive(bench, &set);
+}
+
+static void a_sole_voter_leads_only_after_a_read_or_five_seconds(void **unused)
+{
+	const struct pool_record record = record_of(3);
+	struct bench *bench = bench_new(&record);
+
+	(void)unused;
+	run(bench, POOL_SOLE_WAIT);
+	assert_int_equal(bench->sole_voter, SOLE_VOTER_WAITS);
+	run(bench, TURN_EVERY);
+	assert_int_equal(bench->sole_voter, SOLE_VOTER_LEADS);
+	bench_free(bench);
+
+	bench = bench_new(&record);
+	bench->quorum = QUORUM_IS_UP;
+	run(bench, 1000);
+	assert_int_equal(bench->sole_voter, SOLE_VOTER_LEADS);
+	bench_free(bench);
+}
+
+static void an_outdated_sole_voter_waits_until_it_is_recovered(void **unused)
+{
+	struct pool_record record = record_of(1);
+	struct bench *bench = bench_new(&record);
+
+	(void)unused;
+	record.history = history;
+	record.index = bench->status.last + 1;
+	put(bench, &record);
+	run(bench, 2 * POOL_SOLE_WAIT);
+	assert_int_equal(bench->agent.fault[POOL_FAULT_OUTDATED].count, 1);
+	bench->registry.ops->clear(bench->registry.self);
+	run(bench, POOL_SOLE_WAIT);
+	assert_int_equal(bench->sole_voter, SOLE_VOTER_WAITS);
+	bench->status.history.byte[0]++;
+	run(bench, POOL_SOLE_WAIT);
+	assert_int_equal(bench->sole_voter, SOLE_VOTER_LEADS);
+	assert_int_equal(bench->agent.fault[POOL_FAULT_OUTDATED].count, 0);
+	bench_free(bench);
+}
+
+static void only_a_listed_leader_of_the_only_history_finds_a_store_unused(void **unused)
+{
+	enum { SOUND, UNLISTED, REMOVED, OTHER_HISTORY, RIVAL, BEHIND, CASES };
+
+	(void)unused;
+	for (int flaw = SOUND; flaw < CASES; flaw++) {
+		struct pool_record record = record_of(1);
+		struct bench *bench = bench_new(&record);
+
+		record.phase = POOL_CHECKING;
+		record.history = flaw == OTHER_HISTORY ? (struct id){{8}} : history;
+		record.index = bench->status.last + (flaw == BEHIND);
+		record.host[0] = flaw == UNLISTED ? (struct pool_host){.peer = {{2}}, .name = "b"} : record.host[0];
+		record.host[0].state = flaw == REMOVED ? POOL_HOST_REMOVED : POOL_HOST_LISTED;
+		bench->status.leads = bench->status.is_unused = true;
+		bench->status.has_rival = flaw == RIVAL;
+		const struct step_input input = {.self = &bench->agent.self,
+			.record = &record,
+			.copy = STEP_HAS_COPY,
+			.stored = &record,
+			.status = bench->status,
+			.predecessor = POOL_HOSTS_MAX};
+		struct pool_record next;
+
+		assert_int_equal(pool_step(&input, &next) == ACTION_FINALIZE, flaw == SOUND);
+		assert_int_equal(next.phase, POOL_CHECKING);
+		bench_free(bench);
+	}
+}
+
+static void a_tombstone_says_whether_the_store_was_unused_only_after_the_upgrade(void **unused)
+{
+	(void)unused;
+	for (uint64_t capabilities = 0; capabilities <= SKILL_V0_8; capabilities += SKILL_V0_8) {
+		const struct pool_record record = record_of(1);
+		struct bench *bench = bench_new(&record);
+		struct tombstone tombstone;
+		struct pool_memory memory;
+
+		registry_set_capabilities(&bench->registry, capabilities);
+		put(bench, &record);
+		bench->quorum = QUORUM_IS_UP;
+		bench->status.is_final = true;
+		bench->status.content = CONTENT_IS_VOID;
+		run(bench, 2000);
+		assert_int_equal(bench->erased[ERASE_DESTROYED], 1);
+		assert_int_equal(pool_memory_decode(buffer_bytes(&bench->file), &memory), OK);
+		assert_true(tombstones_get(&memory.tombstones, GENERATION, &tombstone));
+		assert_int_equal(tombstone.destruction, capabilities != 0 ? DESTRUCTION_OF_UNUSED : DESTRUCTION_FORCED);
+		assert_int_equal(bench->file.data[1], capabilities != 0 ? 2 : 1); /* the format */
+		pool_memory_fini(&memory);
+		bench_free(bench);
+	}
+}
+
+static void only_a_forced_destroy_deletes_a_copy_with_data(void **unused)
+{
+	(void)unused;
+	for (enum pool_destruction destruction = DESTRUCTION_FORCED; destruction <= DESTRUCTION_OF_UNUSED; destruction++) {
+		const struct pool_record record = record_of(3);
+		struct bench *bench = bench_new(&record);
+		struct tombstones set = {0};
+
+		run(bench, 1000);
+		assert_true(tombstones_add(&set, (struct tombstone){GENERATION, 1, destruction}));
+		receive(bench, &set);
+		run(bench, 1000);
+		assert_int_equal(bench->erased[ERASE_DESTROYED], destruction == DESTRUCTION_FORCED);
+		assert_int_equal(bench->erased[ERASE_SET_ASIDE], destruction == DESTRUCTION_OF_UNUSED);
+		assert_int_equal(bench->agent.copies.count, 0);
+		bench_free(bench);
+	}
+}
+
+static void a_note_closes_a_copy_and_deletes_nothing(void **unused)
+{
+	const struct pool_record record = record_of(3);
+	struct bench *bench = bench_new(&record);
+	const char *const notes[] = {"ffffffffff1122334455"};
+
+	(void)unused;
+	put(bench, &record);
+	run(bench, 1000);
+	pool_agent_on_notes(&bench->agent, bench->now, notes, 1);
+	run(bench, 2 * POOL_STRAY_AFTER);
+	assert_int_equal(bench->open, 0);
+	assert_int_equal(bench->agent.fault[POOL_FAULT_ANNOUNCED].count, 1);
+	assert_true(pool_agent_has_opened(&bench->agent));
+	pool_agent_on_notes(&bench->agent, bench->now, notes, 0);
+	run(bench, 1000);
+	assert_int_equal(bench->open, 1);
+	assert_int_equal(bench->erased[ERASE_DESTROYED] + bench->erased[ERASE_SET_ASIDE], 0);
+	bench_free(bench);
+}
+
+static void after_missed_tombstones_only_adopt_registers_a_copy(void **unused)
+{
+	const struct pool_record record = record_of(3);
+	const struct pool_request request = {.verb = POOL_ADOPT, .spec = {.kind = "map", .name = "conf"}};
+	struct pool_answer *answer = memory_new(sizeof *answer);
+	struct bench *bench = bench_new(&record);
+	struct registry_changes changes = {0};
+	struct pool_memory memory;
+
+	(void)unused;
+	bench->status.leads = true;
+	run(bench, 1000);
+	receive_full_set(bench);
+	run(bench, 2 * POOL_STRAY_AFTER);
+	assert_int_equal(pool_memory_decode(buffer_bytes(&bench->file), &memory), OK);
+	assert_non_null(number_table_get(&memory.unconfirmed, GENERATION));
+	pool_memory_fini(&memory);
+	bench->quorum = QUORUM_IS_UP;
+	run(bench, 1000);
+	assert_true(bench->open == 0 && !registry_has(registry_of(&bench->registry), GENERATION));
+	assert_int_equal(bench->agent.fault[POOL_FAULT_UNCONFIRMED].count, 1);
+
+	pool_request_decide(registry_of(&bench->registry), &request, answer, &changes);
+	assert_int_equal(answer->verdict, POOL_NEEDS_CHANGE);
+	commit_changes(bench, &changes);
+	run(bench, 1000);
+	assert_true(bench->open == 1 && bench->agent.memory.unconfirmed.count == 0);
+	pool_request_decide(registry_of(&bench->registry), &request, answer, &changes);
+	assert_int_equal(answer->verdict, POOL_DONE);
+	memory_free(answer);
+	bench_free(bench);
+}
+
+static void missed_tombstones_do_not_affect_a_listed_copy(void **unused)
+{
+	const struct pool_record record = record_of(3);
+	struct bench *bench = bench_new(&record);
+
+	(void)unused;
+	put(bench, &record);
+	receive_full_set(bench);
+	run(bench, 1000);
+	assert_true(bench->open == 1 && bench->agent.memory.unconfirmed.count == 1);
+	bench->quorum = QUORUM_IS_UP;
+	run(bench, 1000);
+	assert_true(bench->open == 1 && bench->agent.memory.unconfirmed.count == 0);
+	bench_free(bench);
+}
+
+static void a_new_copy_of_an_adopted_store_starts_empty_unless_it_is_the_adoption(void **unused)
+{
+	(void)unused;
+	for (enum pool_line line = LINE_NONE; line <= LINE_IN_FORCE; line += LINE_IN_FORCE) {
+		struct pool_record record = record_of(1);
+		struct bench *bench = bench_new(NULL);
+
+		record.is_adopted = true;
+		record.host[0].line = line;
+		put(bench, &record);
+		bench->quorum = QUORUM_IS_UP;
+		run(bench, 1000);
+		assert_int_equal(bench->open, 1);
+		assert_int_equal(bench->started_empty, line == LINE_NONE);
+		bench_free(bench);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_sole_voter_leads_only_after_a_read_or_five_seconds),
+		cmocka_unit_test(an_outdated_sole_voter_waits_until_it_is_recovered),
+		cmocka_unit_test(only_a_listed_leader_of_the_only_history_finds_a_store_unused),
+		cmocka_unit_test(a_tombstone_says_whether_the_store_was_unused_only_after_the_upgrade),
+		cmocka_unit_test(only_a_forced_destroy_deletes_a_copy_with_data),
+		cmocka_unit_test(a_note_closes_a_copy_and_deletes_nothing),
+		cmocka_unit_test(after_missed_tombstones_only_adopt_registers_a_copy),
+		cmocka_unit_test(missed_tombstones_do_not_affect_a_listed_copy),
+		cmocka_unit_test(a_new_copy_of_an_adopted_store_starts_empty_unless_it_is_the_adoption),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

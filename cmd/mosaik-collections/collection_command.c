@@ -7,6 +7,7 @@
 
 #include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/group_name.h"
+#include "cmd/shared/options/setting_options.h"
 #include "cmd/shared/stdio/hook.h"
 #include "stores/collections/lease.h"
 
@@ -130,6 +131,8 @@ static void settle_worker(const struct command *command, const struct verb *verb
 	bool has_framing = options_was_typed(command, &settings->common, "framing");
 	bool is_delimited = worker->as_argument || worker->protocol != WORKER_NONE;
 
+	if (options_has_word(verb->row.options, "attempts"))
+		worker->attempts = setting_options_read(&settings->common.store).attempts;
 	if (worker->attempts > 0 && options_was_typed(command, &settings->common, "retry"))
 		usage_error("--attempts and --retry set the same limit; use one of them");
 	if (worker->attempts > 0)

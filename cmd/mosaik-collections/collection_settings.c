@@ -53,7 +53,7 @@ static const struct option_row rows[] = {
 	{0, "initial", OPTION_FLAG, FIELD(initial, bool), NULL, NULL, "first report the existing entries"},
 	{0, "outcomes", OPTION_FLAG, FIELD(outcomes, bool), NULL, NULL, "also report how jobs end"},
 	{0, "retry", OPTION_NUMBER, FIELD(retries, uint64_t), "N", NULL, "retry a failed CMD up to N times"},
-	{0, "attempts", OPTION_POSITIVE_OR_INF, FIELD(worker.attempts, uint64_t), "N", NULL, "try each job up to N times, or inf"},
+	{.name = "attempts"},
 	{0, "idle", OPTION_DURATION, FIELD(worker.idle, msec), "DUR", NULL, "exit after DUR without a job"},
 	{0, "arg", OPTION_FLAG, FIELD(worker.as_argument, bool), NULL, NULL, "pass the job as the last argument of CMD"},
 	{0, "persistent", OPTION_VARIANT_1, FIELD(worker.protocol, enum worker_protocol), NULL, NULL,

@@ -177,7 +177,7 @@ static void put_setting(enum api_action action, enum setting setting, struct buf
 
 	if (row->form == SETTING_AS_RETENTION)
 		rule = (struct api_rule){row->name, SYNTAX_DURATION, 0, API_NUMBER_MAX};
-	if (action != API_DO_EDIT || !(row->traits & SETTING_TAKES_NONE)) {
+	if (action != API_DO_EDIT || !(row->traits & (SETTING_TAKES_NONE | SETTING_TAKES_INF))) {
 		put_bounded(&rule, out);
 		return;
 	}
@@ -186,7 +186,7 @@ static void put_setting(enum api_action action, enum setting setting, struct buf
 	rule.name = NULL;
 	put_bounded(&rule, out);
 	open_schema(NULL, "string", out);
-	json_put_text(out, "example", "none");
+	json_put_text(out, "example", row->traits & SETTING_TAKES_INF ? "inf" : "none");
 	json_put_close(out, "}]}");
 }
 

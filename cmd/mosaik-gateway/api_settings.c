@@ -18,7 +18,8 @@ const struct api_rule *api_settings_rules(void)
 		return rules;
 	SETTING_EACH (setting) {
 		enum setting_form form = setting_rows[setting].form;
-		bool is_text = form == SETTING_AS_TYPES || form == SETTING_AS_TAG || form == SETTING_AS_TIMING;
+		bool is_text = form == SETTING_AS_TYPES || form == SETTING_AS_TAG || form == SETTING_AS_TIMING ||
+			form == SETTING_AS_BACKOFF;
 
 		rules[setting] = (struct api_rule){setting_rows[setting].name, is_text ? SYNTAX_TEXT : SYNTAX_SETTING, 0, 0};
 	}

@@ -134,7 +134,7 @@ static void step(struct task *task)
 {
 	const struct pool_call *call = task->state;
 
-	if (call->progress.request.edited != 0 && !channel_has_capabilities(task->user.channel, SKILL_V0_8)) {
+	if (pool_request_has_fields(&call->progress.request) && !channel_has_capabilities(task->user.channel, SKILL_V0_8)) {
 		task_fail(task, ERROR_OLDER_MEMBER);
 		return;
 	}
@@ -183,7 +183,7 @@ static void on_answer(struct task *task, const struct client_fact *fact)
 	struct pool_call *call = task->state;
 	struct pool_answer answer;
 
-	if (call->step == POOL_CALL_PROPOSES && fact->reason != ERROR_NO_PERMISSION) {
+	if (call->step == POOL_CALL_PROPOSES && fact->reason != ERROR_NO_PERMISSION && fact->reason != ERROR_OLDER_MEMBER) {
 		pool_call_on_result(call, task_now(task), fact->reason, fact->bytes);
 		if (call->progress.change != PROGRESS_UNSENT)
 			task->effect = API_MAYBE_APPLIED;

@@ -206,7 +206,8 @@ static void add_group(struct builder *builder, const struct group *group)
 	const struct state *state = group_state(group);
 	const struct group_disk *disk = group_disk(group);
 	struct state_figures figures = {STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE,
-		STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE};
+		STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE,
+		STATE_FIGURE_NONE, false};
 	/* Any node may ask for a report, so it has nothing that is computed from the content of a protected store. */
 	const struct admission *own = groups_own_admission(builder->node->groups, group_id(group));
 	bool is_protected = own != NULL;

@@ -244,7 +244,7 @@ static void run_queue(struct pool_world *world)
 	struct buffer command = {0};
 
 	world->queue.ops->set_time(world->queue.self, world->now);
-	world->queue.ops->set_group(world->queue.self, &(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN});
+	world->queue.ops->set_group(world->queue.self, &(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN, 0, NULL});
 	while (world->queue.ops->due(world->queue.self, world->now, &command)) {
 		apply(world, &command);
 		buffer_clear(&command);

@@ -57,7 +57,7 @@ void store_report_fill(const struct store_report *report, const struct store_set
 		if (at == SIZE_MAX || !store_settings_has(settings, setting))
 			continue;
 		if (is_number(setting)) {
-			if (store_settings_number(settings, setting) > 0)
+			if (store_settings_number(settings, setting) > 0 && !setting_text_is_inf(settings, setting))
 				listing_number(listing, at, store_settings_number(settings, setting));
 		} else if (setting_rows[setting].form != SETTING_AS_TAG || *store_settings_text(settings, setting)) {
 			listing_text(listing, at, bytes_of_text(setting_text_format(settings, setting, text)));

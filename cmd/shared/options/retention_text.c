@@ -18,6 +18,11 @@ static const struct text_unit time_units[] = {
 	{1000, "s"},
 	{1, "ms"},
 };
+static const struct text_unit minute_units[] = {
+	{60000, "m"},
+	{1000, "s"},
+	{1, "ms"},
+};
 static const struct text_unit size_units[] = {
 	{1024 * MIB, "G"},
 	{MIB, "M"},
@@ -142,4 +147,10 @@ void retention_text_format(struct stream_retention retention, char out[RETENTION
 		append_value(out, retention.bytes, size_units);
 	if (out[0] == '\0')
 		snprintf(out, RETENTION_TEXT_SIZE, "all");
+}
+
+void retention_text_format_duration(msec duration, char out[RETENTION_TEXT_SIZE])
+{
+	out[0] = '\0';
+	append_value(out, (uint64_t)duration, duration % 3600000 == 0 ? time_units : minute_units);
 }

@@ -32,5 +32,7 @@ bool retention_text_read(const struct texts *values, bool *is_ambiguous, struct 
 	char problem[RETENTION_PROBLEM_SIZE]);
 /* Writes those values exactly, separated by a space: "7d 100G". */
 void retention_text_format(struct stream_retention retention, char out[RETENTION_TEXT_SIZE]);
+/* For a value that cannot be a size, so it may have the unit m. duration: positive. */
+void retention_text_format_duration(msec duration, char out[RETENTION_TEXT_SIZE]);
 
 #endif

@@ -11,6 +11,8 @@
 #include "mesh/discovery/card.h"
 
 #define NONE "none"
+#define INF "inf"
+#define RANGE_MARK ".."
 #define LIMITS_MAX 3 /* words of a retention: one more than is valid */
 
 _Static_assert(SETTING_TEXT_SIZE >= RETENTION_TEXT_SIZE && SETTING_PROBLEM_SIZE >= RETENTION_PROBLEM_SIZE,
@@ -42,6 +44,40 @@ static bool parse_retention(struct store_settings *settings, const char *text, c
 	return true;
 }
 
+static bool read_backoff(const char *text, struct backoff_range *out)
+{
+	const char *mark = strstr(text, RANGE_MARK);
+	size_t size = mark ? (size_t)(mark - text) : strlen(text);
+	char first[RETENTION_TEXT_SIZE];
+
+	if (size >= sizeof first)
+		return false;
+	snprintf(first, sizeof first, "%.*s", (int)size, text);
+	return options_duration(first, &out->first) == OK &&
+		options_duration(mark ? mark + strlen(RANGE_MARK) : first, &out->last) == OK;
+}
+
+bool setting_text_parse_backoff(const char *text, struct backoff_range *out, char problem[SETTING_PROBLEM_SIZE])
+{
+	struct backoff_range range;
+
+	if (!read_backoff(text, &range) || !backoff_range_is_valid(range)) {
+		snprintf(problem, SETTING_PROBLEM_SIZE,
+			"--backoff: '%.64s' is not a duration (1m) or an ascending range (30s..1h) between 1ms and 30d", text);
+		return false;
+	}
+	*out = range;
+	return true;
+}
+
+static bool parse_backoff(struct store_settings *settings, const char *text, char problem[SETTING_PROBLEM_SIZE])
+{
+	if (!setting_text_parse_backoff(text, &settings->backoff, problem))
+		return false;
+	settings->named |= SETTING_BIT(SETTING_BACKOFF);
+	return true;
+}
+
 static bool parse_tag(struct store_settings *settings, enum setting setting, const char *text,
 	char problem[SETTING_PROBLEM_SIZE])
 {
@@ -67,6 +103,10 @@ static bool read_number(const struct setting_row *row, const char *text, uint64_
 {
 	if (row->form == SETTING_AS_SIZE)
 		return options_size(text, out) == OK;
+	if ((row->traits & SETTING_TAKES_INF) && strcmp(text, INF) == 0) {
+		*out = UINT64_MAX;
+		return true;
+	}
 	if (row->form != SETTING_AS_TIMING)
 		return text_number(bytes_of_text(text), UINT64_MAX, out);
 	for (*out = 0; *out < sizeof timings / sizeof timings[0]; ++*out)
@@ -77,7 +117,7 @@ static bool read_number(const struct setting_row *row, const char *text, uint64_
 
 static void explain_number(const struct setting_row *row, const char *text, char problem[SETTING_PROBLEM_SIZE])
 {
-	const char *or_none = row->traits & SETTING_TAKES_NONE ? " or " NONE : "";
+	const char *or_word = row->traits & SETTING_TAKES_NONE ? " or " NONE : row->traits & SETTING_TAKES_INF ? " or " INF : "";
 	char least[RETENTION_TEXT_SIZE];
 
 	retention_text_format((struct stream_retention){row->least, MSEC_NEVER}, least);
@@ -85,10 +125,10 @@ static void explain_number(const struct setting_row *row, const char *text, char
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s must be 1, 3 or 5", row->name);
 	else if (row->form == SETTING_AS_SIZE)
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: '%.64s' is not a size of at least %s (512M, 2G)%s", row->name,
-			text, least, or_none);
+			text, least, or_word);
 	else
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: '%.64s' is not %s%s", row->name, text,
-			row->form == SETTING_AS_TIMING ? "default, lan or wan" : "a positive number", or_none);
+			row->form == SETTING_AS_TIMING ? "default, lan or wan" : "a positive number", or_word);
 }
 
 static bool parse_number(struct store_settings *settings, enum setting setting, const char *text,
@@ -114,10 +154,30 @@ bool setting_text_parse(struct store_settings *settings, enum setting setting, c
 	ASSERT(form != SETTING_AS_TYPES);
 	if (form == SETTING_AS_RETENTION)
 		return parse_retention(settings, text, problem);
+	if (form == SETTING_AS_BACKOFF)
+		return parse_backoff(settings, text, problem);
 	return (form == SETTING_AS_TAG ? parse_tag : parse_number)(settings, setting, text, problem);
 }
 
 /* ---- printing ---- */
+
+const char *setting_text_format_backoff(struct backoff_range range, char out[SETTING_TEXT_SIZE])
+{
+	char first[RETENTION_TEXT_SIZE], last[RETENTION_TEXT_SIZE];
+
+	retention_text_format_duration(range.first, first);
+	retention_text_format_duration(range.last, last);
+	if (range.first == range.last)
+		snprintf(out, SETTING_TEXT_SIZE, "%s", first);
+	else
+		snprintf(out, SETTING_TEXT_SIZE, "%s" RANGE_MARK "%s", first, last);
+	return out;
+}
+
+bool setting_text_is_inf(const struct store_settings *settings, enum setting setting)
+{
+	return (setting_rows[setting].traits & SETTING_TAKES_INF) && store_settings_number(settings, setting) == UINT64_MAX;
+}
 
 const char *setting_text_format(const struct store_settings *settings, enum setting setting, char out[SETTING_TEXT_SIZE])
 {
@@ -125,6 +185,10 @@ const char *setting_text_format(const struct store_settings *settings, enum sett
 
 	if (form == SETTING_AS_RETENTION) {
 		retention_text_format((struct stream_retention){settings->keep.bytes, settings->keep.age}, out);
+	} else if (form == SETTING_AS_BACKOFF) {
+		(void)setting_text_format_backoff(settings->backoff, out);
+	} else if (setting_text_is_inf(settings, setting)) {
+		snprintf(out, SETTING_TEXT_SIZE, INF);
 	} else if (form == SETTING_AS_TYPES || form == SETTING_AS_TAG) {
 		const char *text = store_settings_text(settings, setting);
 

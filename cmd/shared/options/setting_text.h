@@ -17,6 +17,10 @@ bool setting_text_parse(struct store_settings *settings, enum setting setting, c
 	char problem[SETTING_PROBLEM_SIZE]);
 /* Returns `out`, with a text that setting_text_parse reads back exactly. */
 const char *setting_text_format(const struct store_settings *settings, enum setting setting, char out[SETTING_TEXT_SIZE]);
+bool setting_text_is_inf(const struct store_settings *settings, enum setting setting); /* it is printed as "inf" */
+/* The same for a backoff that is no setting of a store: "30s..1h", or "1m" for a constant delay. */
+bool setting_text_parse_backoff(const char *text, struct backoff_range *out, char problem[SETTING_PROBLEM_SIZE]);
+const char *setting_text_format_backoff(struct backoff_range range, char out[SETTING_TEXT_SIZE]);
 /* Returns `out`, with the `edit` command that applies the named settings, quoted as in advice.h. */
 const char *setting_text_edit_command(const char *kind, const char *name, const struct store_settings *settings,
 	char out[ADVICE_SIZE]);

@@ -42,6 +42,8 @@ void group_clock_update(const struct group *group)
 	if (state->ops->set_group == NULL)
 		return;
 	view = bounds_of(group);
+	view.capabilities = group_capabilities(group);
+	view.own_settings = group->options.own_settings;
 	group_set_time(group);
 	state->ops->set_group(state->self, &view);
 }

@@ -41,7 +41,7 @@ bool settings_is_query(struct bytes query)
 
 void store_info_encode(const struct store_info *info, struct buffer *out)
 {
-	cbor_put_array(out, INFO_FIELDS);
+	cbor_put_array(out, INFO_FIELDS + info->is_on_hold);
 	store_settings_put(out, &info->settings);
 	cbor_put_uint(out, info->founding_capacity);
 	cbor_put_uint(out, info->replica_quota);
@@ -50,6 +50,8 @@ void store_info_encode(const struct store_info *info, struct buffer *out)
 	cbor_put_uint(out, info->bytes);
 	cbor_put_uint(out, info->index);
 	cbor_put_bool(out, info->is_editable);
+	if (info->is_on_hold)
+		cbor_put_bool(out, true);
 }
 
 enum error store_info_decode(struct bytes encoded, struct store_info *out)
@@ -66,7 +68,8 @@ enum error store_info_decode(struct bytes encoded, struct store_info *out)
 	info.bytes = cbor_uint(&in);
 	info.index = cbor_uint(&in);
 	info.is_editable = cbor_bool(&in);
-	for (size_t i = INFO_FIELDS; i < fields; i++)
+	info.is_on_hold = fields > INFO_FIELDS && cbor_bool(&in);
+	for (size_t i = INFO_FIELDS + 1; i < fields; i++)
 		cbor_skip(&in);
 	if (fields < INFO_FIELDS || cbor_end(&in) != OK)
 		return ERROR_MALFORMED;

@@ -4,7 +4,7 @@
  * They are the same for collections and streams, whose own queries and commands never use the number 255.
  *
  *      query   [255]               answer  [settings, founding capacity, replica quota, generation, entries, bytes, index,
- *                                           is editable]
+ *                                           is editable, is on hold]
  *      edit    [255, settings]     result  [255, index]; the index is 0 if the store has rejected the settings
  *
  * An edit needs SKILL_V0_8, and the permission `serve`. It is not idempotent: a second copy could undo a later edit.
@@ -24,6 +24,7 @@ struct store_info {
 	uint64_t bytes; /* of a collection: what counts toward its quota; of a stream: its records */
 	uint64_t index; /* of the log entry that last changed the settings; 0: none has */
 	bool is_editable; /* false until the upgrade from 0.7 has ended */
+	bool is_on_hold; /* a queue that is paused; encoded only if true */
 };
 
 /* For `describe` in state.h: keeps the settings of this kind, and gives the unnamed ones their defaults. */

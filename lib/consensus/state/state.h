@@ -34,14 +34,16 @@ struct state_proposer {
 	msec now;
 };
 
-/* What a member knows about its group. */
-struct state_group {
-	msec earliest_ahead, latest_ahead;   /* bounds on the wall time by a quorum's clocks, minus `now`; 0: unknown */
-};
-
 struct state;
 struct store_info;
 struct store_settings;
+
+/* What a member knows about its group. */
+struct state_group {
+	msec earliest_ahead, latest_ahead;   /* bounds on the wall time by a quorum's clocks, minus `now`; 0: unknown */
+	uint64_t capabilities;               /* see group_capabilities */
+	const struct store_settings *own_settings;   /* borrowed; they apply where the log has none; may be NULL */
+};
 
 /* What a state contains, for reports. A figure that does not apply to the state is STATE_FIGURE_NONE. */
 #define STATE_FIGURE_NONE UINT64_MAX
@@ -53,6 +55,8 @@ struct state_figures {
 	uint64_t jobs_lost;              /* evicted, and not dismissed */
 	uint64_t jobs_age;               /* msec for which this replica has seen the oldest ready job wait */
 	uint64_t jobs_retrying;          /* in their backoff after a failed attempt */
+	uint64_t jobs_finished;          /* acknowledged or taken; it never falls within a history */
+	bool is_on_hold;                 /* the queue is paused */
 };
 
 enum growth_method {

@@ -31,14 +31,17 @@ const struct setting_row setting_rows[SETTINGS] = {
 		.value = "N", .help = "limit the queue to N entries"},
 	[SETTING_KEEP] = {"keep", "stream", SETTING_AS_RETENTION, SETTING_IS_EDITABLE | SETTING_TAKES_NONE, AT(keep),
 		.value = "LIMIT", .help = "size, age, both or all; deletes unread records too"},
-	[SETTING_ATTEMPTS] = {"attempts", "stream", SETTING_AS_COUNT, SETTING_IS_EDITABLE, AT(attempts), .least = 1,
-		.most = UINT64_MAX, .fallback = 5, .value = "N", .help = "fail a record after N attempts (default 5)"},
+	[SETTING_ATTEMPTS] = {"attempts", "pqueue stream", SETTING_AS_COUNT, SETTING_IS_EDITABLE | SETTING_TAKES_INF,
+		AT(attempts), .least = 1, .most = RETRY_UNLIMITED, .value = "N",
+		.help = "fail a job or record after N attempts, or inf"},
+	[SETTING_BACKOFF] = {"backoff", "pqueue stream", SETTING_AS_BACKOFF, SETTING_IS_EDITABLE, AT(backoff),
+		.value = "RANGE", .help = "wait between attempts, such as 30s..1h or 1m"},
 };
 
 /* ---- one field ---- */
 
 /* Forms with the same storage differ only as text. */
-enum storage { STORED_NUMBER, STORED_TEXT, STORED_RETENTION };
+enum storage { STORED_NUMBER, STORED_TEXT, STORED_RETENTION, STORED_BACKOFF };
 
 static enum storage storage_of(enum setting setting)
 {
@@ -46,6 +49,8 @@ static enum storage storage_of(enum setting setting)
 
 	if (form == SETTING_AS_TYPES || form == SETTING_AS_TAG)
 		return STORED_TEXT;
+	if (form == SETTING_AS_BACKOFF)
+		return STORED_BACKOFF;
 	return form == SETTING_AS_RETENTION ? STORED_RETENTION : STORED_NUMBER;
 }
 
@@ -55,6 +60,8 @@ static bool is_equal(const struct store_settings *a, const struct store_settings
 		return strcmp(store_settings_text(a, setting), store_settings_text(b, setting)) == 0;
 	if (storage_of(setting) == STORED_RETENTION)
 		return a->keep.bytes == b->keep.bytes && a->keep.age == b->keep.age;
+	if (storage_of(setting) == STORED_BACKOFF)
+		return backoff_range_equal(a->backoff, b->backoff);
 	return store_settings_number(a, setting) == store_settings_number(b, setting);
 }
 
@@ -64,6 +71,8 @@ static void copy(struct store_settings *to, const struct store_settings *from, e
 		store_settings_set_text(to, setting, bytes_of_text(store_settings_text(from, setting)));
 	else if (storage_of(setting) == STORED_RETENTION)
 		to->keep = from->keep;
+	else if (storage_of(setting) == STORED_BACKOFF)
+		to->backoff = from->backoff;
 	else
 		store_settings_set_number(to, setting, store_settings_number(from, setting));
 	to->named |= SETTING_BIT(setting);
@@ -75,6 +84,8 @@ static bool is_in_range(const struct store_settings *settings, enum setting sett
 		return text_is_printable(bytes_of_text(store_settings_text(settings, setting)));
 	if (storage_of(setting) == STORED_RETENTION)
 		return settings->keep.bytes > 0 && settings->keep.age > 0;
+	if (storage_of(setting) == STORED_BACKOFF)
+		return backoff_range_is_valid(settings->backoff);
 	uint64_t number = store_settings_number(settings, setting);
 
 	return (number == 0 && (setting_rows[setting].traits & SETTING_TAKES_NONE)) || store_settings_allows(setting, number);
@@ -88,6 +99,10 @@ static void put_value(struct buffer *out, const struct store_settings *settings,
 		cbor_put_array(out, 2);
 		cbor_put_uint(out, settings->keep.bytes);
 		cbor_put_uint(out, (uint64_t)settings->keep.age);
+	} else if (storage_of(setting) == STORED_BACKOFF) {
+		cbor_put_array(out, 2);
+		cbor_put_uint(out, (uint64_t)settings->backoff.first);
+		cbor_put_uint(out, (uint64_t)settings->backoff.last);
 	} else {
 		cbor_put_uint(out, store_settings_number(settings, setting));
 	}
@@ -106,6 +121,11 @@ static void get_value(struct cbor *in, enum setting setting, struct store_settin
 		cbor_array_of(in, 2);
 		out->keep.bytes = cbor_uint(in);
 		out->keep.age = (msec)cbor_uint_up_to(in, MSEC_NEVER);
+		out->named |= SETTING_BIT(setting);
+	} else if (storage_of(setting) == STORED_BACKOFF) {
+		cbor_array_of(in, 2);
+		out->backoff.first = (msec)cbor_uint_up_to(in, RETRY_DELAY_MAX);
+		out->backoff.last = (msec)cbor_uint_up_to(in, RETRY_DELAY_MAX);
 		out->named |= SETTING_BIT(setting);
 	} else {
 		store_settings_set_number(out, setting, cbor_uint_up_to(in, setting_rows[setting].most));
@@ -147,11 +167,12 @@ uint32_t store_settings_differences(const struct store_settings *wanted, const s
 
 struct store_settings store_settings_defaults(const char *kind)
 {
-	struct store_settings all = {.named = store_settings_of_kind(kind), .keep = {UINT64_MAX, MSEC_NEVER}};
+	const struct retry_policy *retry = strcmp(kind, "pqueue") == 0 ? &retry_policy_of_queues : &retry_policy_of_groups;
+	const struct store_settings all = {.named = store_settings_of_kind(kind),
+		.keep = {UINT64_MAX, MSEC_NEVER},
+		.attempts = retry->attempts,
+		.backoff = retry->backoff};
 
-	SETTING_EACH (setting)
-		if (store_settings_has(&all, setting) && storage_of(setting) == STORED_NUMBER)
-			store_settings_set_number(&all, setting, setting_rows[setting].fallback);
 	return store_settings_select(&all, all.named);
 }
 
@@ -181,6 +202,17 @@ struct store_settings store_settings_select(const struct store_settings *setting
 		if (settings->named & set & SETTING_BIT(setting))
 			copy(&selected, settings, setting);
 	return selected;
+}
+
+struct retry_policy store_settings_retry_policy(const struct store_settings *settings)
+{
+	struct retry_policy policy = {0};
+
+	if (store_settings_has(settings, SETTING_ATTEMPTS))
+		policy.attempts = settings->attempts;
+	if (store_settings_has(settings, SETTING_BACKOFF))
+		policy.backoff = settings->backoff;
+	return policy;
 }
 
 uint64_t store_settings_number(const struct store_settings *settings, enum setting setting)

@@ -5,7 +5,7 @@
  * One struct serves as the full settings of a store and as a request: only its *named* settings count.
  *
  *      settings = {key: value, ...}      the named settings; the key is the number of its `enum setting`
- *      value    = a number, a text, or [bytes, age] for a retention
+ *      value    = a number, a text, [bytes, age] for a retention, or [first, last] for a backoff
  *
  * The decoder skips keys that it does not know. See "Add a setting" in lib/README.md.
  */
@@ -15,6 +15,7 @@
 #include "core/base/blob.h"
 #include "core/base/error.h"
 #include "core/base/time.h"
+#include "core/work/retry_policy.h"
 
 #define SETTING_TYPES_MAX 23 /* bytes */
 #define SETTING_TAG_MAX 128 /* bytes */
@@ -33,6 +34,7 @@ enum setting {
 	SETTING_CAPACITY,
 	SETTING_KEEP,
 	SETTING_ATTEMPTS,
+	SETTING_BACKOFF,
 	SETTINGS
 };
 
@@ -56,7 +58,8 @@ struct store_settings {
 	uint64_t quota; /* bytes; 0: no limit */
 	uint64_t capacity; /* entries; 0: no limit */
 	struct store_retention keep;
-	uint64_t attempts; /* before a record fails */
+	uint64_t attempts; /* before a job or record fails; or RETRY_UNLIMITED */
+	struct backoff_range backoff;
 };
 
 /* It selects the C type of the field, its encoding, its parser and its printer. */
@@ -67,14 +70,16 @@ enum setting_form {
 	SETTING_AS_COUNT, /* uint64_t */
 	SETTING_AS_ODD_COUNT, /* uint64_t */
 	SETTING_AS_SIZE, /* uint64_t, in bytes */
-	SETTING_AS_RETENTION /* struct store_retention */
+	SETTING_AS_RETENTION, /* struct store_retention */
+	SETTING_AS_BACKOFF /* struct backoff_range */
 };
 
 enum setting_trait {
 	SETTING_IS_EDITABLE = 1,
 	SETTING_IS_IN_ID = 2, /* the group id depends on the value with which the store was founded */
 	SETTING_IS_PLACED = 4, /* only a placed store has it, so no serve line does */
-	SETTING_TAKES_NONE = 8 /* the word "none" removes it */
+	SETTING_TAKES_NONE = 8, /* the word "none" removes it */
+	SETTING_TAKES_INF = 16 /* the word "inf" stands for UINT64_MAX */
 };
 
 struct setting_row {
@@ -84,7 +89,6 @@ struct setting_row {
 	unsigned traits;
 	size_t offset; /* in struct store_settings */
 	uint64_t least, most; /* of a number other than 0, which is "none"; of the bytes of a text */
-	uint64_t fallback; /* the default of a number */
 	const char *value, *help; /* the placeholder, and a line of up to 50 columns */
 };
 
@@ -106,6 +110,9 @@ bool store_settings_equal(const struct store_settings *a, const struct store_set
 void store_settings_apply(struct store_settings *settings, const struct store_settings *edit);
 /* Returns the named settings that are in the set. The other fields are zero. */
 struct store_settings store_settings_select(const struct store_settings *settings, uint32_t set);
+
+/* Returns `attempts` and `backoff`. One that is not named is unset. */
+struct retry_policy store_settings_retry_policy(const struct store_settings *settings);
 
 /* A field by its row. The form must match. The setters name the setting, and do not check its value. */
 uint64_t store_settings_number(const struct store_settings *settings, enum setting setting);

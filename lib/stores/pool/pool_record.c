@@ -14,6 +14,9 @@
 #define DIGEST_UNFOUNDED 1
 
 static const struct field_row spec_fields[] = {
+	FIELD_NUMBER(1, struct pool_spec, retry.attempts, RETRY_UNLIMITED),
+	FIELD_NUMBER(2, struct pool_spec, retry.backoff.first, RETRY_DELAY_MAX),
+	FIELD_NUMBER(3, struct pool_spec, retry.backoff.last, RETRY_DELAY_MAX),
 	FIELDS_END,
 };
 
@@ -38,6 +41,11 @@ static void get_text(struct cbor *in, char *out, size_t size)
 		cbor_fail(in);
 	else
 		*bytes_move_to(&text, (uint8_t *)out) = '\0';
+}
+
+bool pool_spec_has_fields(const struct pool_spec *spec)
+{
+	return fields_are_set(spec_fields, spec);
 }
 
 void pool_spec_put(struct buffer *out, const struct pool_spec *spec)
@@ -194,7 +202,7 @@ bool pool_record_has_fields(const struct pool_record *record)
 	for (size_t i = 0; i < record->hosts; i++)
 		if (fields_are_set(host_fields, &record->host[i]))
 			return true;
-	return fields_are_set(record_fields, record) || fields_are_set(spec_fields, &record->spec);
+	return fields_are_set(record_fields, record) || pool_spec_has_fields(&record->spec);
 }
 
 size_t pool_record_find(const struct pool_record *record, const struct id *peer)

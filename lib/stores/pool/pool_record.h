@@ -37,6 +37,7 @@ struct pool_spec {
 	enum store_timing timing;
 	uint64_t keep_bytes, attempts; /* of a stream; keep_bytes is UINT64_MAX without a limit */
 	msec keep_age; /* likewise; MSEC_NEVER: no limit */
+	struct retry_policy retry; /* the backoff, and the attempts of a queue; a default is unset, so that 0.7 accepts it */
 	uint8_t replicas; /* 1, 3 or 5; in a request, 0 selects the default */
 	char tag[POOL_NAME_MAX + 1]; /* that every host must have; empty: none */
 };
@@ -92,6 +93,7 @@ struct pool_record {
 	bool has_default_replicas; /* no --replicas was given, so a single replica grows to three when they fit */
 };
 
+bool pool_spec_has_fields(const struct pool_spec *spec); /* optional ones */
 void pool_spec_put(struct buffer *out, const struct pool_spec *spec);
 void pool_spec_get(struct cbor *in, struct pool_spec *out); /* checks only the sizes; see pool_spec_is_valid */
 bool pool_spec_is_valid(const struct pool_spec *spec); /* a daemon can open such a store */

@@ -33,6 +33,11 @@ void pool_request_encode(const struct pool_request *request, struct buffer *out)
 	fields_put(out, request_fields, request);
 }
 
+bool pool_request_has_fields(const struct pool_request *request)
+{
+	return request->edited != 0 || pool_spec_has_fields(&request->spec);
+}
+
 enum error pool_request_decode(struct bytes encoded, struct pool_request *out)
 {
 	struct cbor in;

@@ -2,12 +2,14 @@
 #include "stores/pool/pool_settings.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "stores/collections/collection.h"
 
 struct pool_spec pool_settings_to_spec(const char *kind, const char *name, const struct store_settings *settings)
 {
-	struct store_settings all = store_settings_defaults(kind);
+	const struct store_settings defaults = store_settings_defaults(kind);
+	struct store_settings all = defaults;
 
 	(void)pool_settings_set_types(&all, kind, NULL);
 	store_settings_apply(&all, settings);
@@ -16,9 +18,14 @@ struct pool_spec pool_settings_to_spec(const char *kind, const char *name, const
 		.timing = (enum store_timing)all.timing,
 		.keep_bytes = all.keep.bytes,
 		.keep_age = all.keep.age,
-		.attempts = all.attempts,
 		.replicas = (uint8_t)all.replicas};
 
+	if (strcmp(kind, "stream") == 0)
+		spec.attempts = all.attempts;
+	else if (all.attempts != defaults.attempts)
+		spec.retry.attempts = all.attempts;
+	if (!backoff_range_equal(all.backoff, defaults.backoff))
+		spec.retry.backoff = all.backoff;
 	snprintf(spec.kind, sizeof spec.kind, "%s", kind);
 	snprintf(spec.name, sizeof spec.name, "%s", name);
 	snprintf(spec.types, sizeof spec.types, "%s", all.types);
@@ -37,6 +44,10 @@ struct store_settings pool_settings_from_spec(const struct pool_spec *spec)
 	all.keep = (struct store_retention){spec->keep_bytes, spec->keep_age};
 	if (spec->attempts > 0)
 		all.attempts = spec->attempts;
+	if (spec->retry.attempts > 0)
+		all.attempts = spec->retry.attempts;
+	if (backoff_range_is_valid(spec->retry.backoff))
+		all.backoff = spec->retry.backoff;
 	snprintf(all.types, sizeof all.types, "%s", spec->types);
 	snprintf(all.tag, sizeof all.tag, "%s", spec->tag);
 	return store_settings_select(&all, spec->replicas > 0 ? all.named : ~SETTING_BIT(SETTING_REPLICAS));

@@ -105,7 +105,7 @@ static enum error copy_by_snapshot(const struct replica *from, struct replica *t
 
 static void the_encodings_never_change(void **unused)
 {
-	const struct store_info info = {capacity_2, 9, 3, 4, 5, 6, 7, true};
+	const struct store_info info = {capacity_2, 9, 3, 4, 5, 6, 7, true, false};
 	struct buffer out = {0};
 	struct store_info read;
 

@@ -18,6 +18,8 @@ static struct store_settings example_of(enum setting setting)
 		store_settings_set_text(&settings, setting, bytes_of_text("str"));
 	else if (row->form == SETTING_AS_RETENTION)
 		settings.keep = (struct store_retention){1000, 2000};
+	else if (row->form == SETTING_AS_BACKOFF)
+		settings.backoff = (struct backoff_range){1000, 2000};
 	else
 		store_settings_set_number(&settings, setting, row->least + 2);
 	return settings;
@@ -83,13 +85,14 @@ static void values_outside_their_row_are_invalid(void **state)
 	(void)state;
 	settings.replicas = 3;
 	assert_int_equal(store_settings_invalid(&settings, "pqueue"), 0);
-	assert_int_equal(store_settings_invalid(&settings, "map"), SETTING_BIT(SETTING_CAPACITY));
+	assert_int_equal(store_settings_invalid(&settings, "map"),
+		SETTING_BIT(SETTING_CAPACITY) | SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF));
 	assert_int_equal(store_settings_invalid(&settings, "group"), settings.named);
 	settings.replicas = 2;
 	settings.quota = SETTING_QUOTA_MIN - 1;
 	assert_int_equal(store_settings_invalid(&settings, "pqueue"),
 		SETTING_BIT(SETTING_REPLICAS) | SETTING_BIT(SETTING_QUOTA));
-	settings = (struct store_settings){.named = SETTING_BIT(SETTING_KEEP) | SETTING_BIT(SETTING_ATTEMPTS)};
+	settings = (struct store_settings){.named = SETTING_BIT(SETTING_KEEP) | SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF)};
 	assert_int_equal(store_settings_invalid(&settings, "stream"), settings.named);
 }
 

@@ -39,7 +39,7 @@ static uint64_t propose(struct replicas *r, enum gate gate)
 	struct bytes command, answer;
 	msec ahead = gate == OPEN ? PQUEUE_WALL_MIN : 0;
 
-	ops->set_group(r->state.self, &(struct state_group){ahead, ahead});
+	ops->set_group(r->state.self, &(struct state_group){.earliest_ahead = ahead, .latest_ahead = ahead});
 	assert_int_equal(ops->prepare(r->state.self, &member, buffer_bytes(&r->command), &prepared), OK);
 	if (gate == CLOSED && level_needed(ops->needs(r->state.self, buffer_bytes(&prepared))) > 0) {
 		buffer_clear(&prepared);

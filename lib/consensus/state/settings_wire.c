@@ -68,9 +68,12 @@ enum error store_info_decode(struct bytes encoded, struct store_info *out)
 	info.bytes = cbor_uint(&in);
 	info.index = cbor_uint(&in);
 	info.is_editable = cbor_bool(&in);
-	info.is_on_hold = fields > INFO_FIELDS && cbor_bool(&in);
-	for (size_t i = INFO_FIELDS + 1; i < fields; i++)
-		cbor_skip(&in);
+	for (size_t i = INFO_FIELDS; i < fields; i++) {
+		if (i == INFO_FIELDS && cbor_peek(&in) == CBOR_BOOL)
+			info.is_on_hold = cbor_bool(&in);
+		else
+			cbor_skip(&in);
+	}
 	if (fields < INFO_FIELDS || cbor_end(&in) != OK)
 		return ERROR_MALFORMED;
 	*out = info;

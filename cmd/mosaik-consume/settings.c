@@ -224,7 +224,7 @@ void settings_read(struct consume_settings *settings)
 	}
 	settings->mode.order = settings->order_by ? ORDER_BY_KEY : settings->ordered ? ORDER_TOTAL : ORDER_NONE;
 	/* The largest limit serves as inf. With the backoff, it lasts for 8,000 years. */
-	settings->mode.attempts = (uint32_t)u64_min(settings->attempts, UINT32_MAX);
+	settings->mode.retry.attempts = settings->attempts;
 	if (settings->order_by)
 		memcpy(settings->mode.field, settings->order_by, strlen(settings->order_by));
 	settings->wall = host_wall();

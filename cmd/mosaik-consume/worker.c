@@ -25,8 +25,7 @@ void worker_return(struct worker *worker, struct node *node, const struct runner
 
 void worker_fail(struct node *node, link_id link, uint64_t offset, int status)
 {
-	node_status(node, link, offset, (unsigned)status & UINT8_MAX);
-	node_done(node, link, offset, TASK_FAILED);
+	node_fail(node, link, offset, &(struct member_failure){.failure = WORK_FAILURE(status & UINT8_MAX)});
 }
 
 void worker_request(struct worker *worker, struct node *node)

@@ -123,8 +123,8 @@ static void print_group(struct listing *listing, struct stream_client *client, c
 	listing_text(listing, 7, bytes_of_text(orders[mode->order]));
 	if (mode->order == ORDER_BY_KEY)
 		listing_text(listing, 8, bytes_of_text(mode->field));
-	if (mode->attempts > 0)
-		listing_number(listing, 9, mode->attempts);
+	if (mode->retry.attempts > 0)
+		listing_number(listing, 9, u64_min(mode->retry.attempts, UINT32_MAX));
 	listing_end_row(listing);
 }
 

@@ -164,11 +164,11 @@ void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size)
 		leader_set_cache(delivery->producer, u64_min(size, (uint64_t)CACHE_BYTES));
 }
 
-void delivery_set_attempts(struct stream_delivery *delivery, uint64_t attempts_max)
+void delivery_set_retry(struct stream_delivery *delivery, struct retry_policy policy)
 {
-	delivery->options.attempts_max = attempts_max;
 	if (delivery->producer != NULL)
-		leader_set_attempts(delivery->producer, attempts_max);
+		leader_set_retry(delivery->producer,
+			retry_policy_merge(policy, (struct retry_policy){.attempts = delivery->options.attempts_max}));
 }
 
 void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills)

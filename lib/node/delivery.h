@@ -51,7 +51,8 @@ void delivery_on_batch(struct stream_delivery *delivery, msec now, struct supply
 void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first);
 void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
 void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size); /* bytes, above 0; from the next batch on */
-void delivery_set_attempts(struct stream_delivery *delivery, uint64_t attempts_max); /* replaces that option */
+/* From the settings. Without a limit of attempts, options.attempts_max applies. Call it in every turn, before delivery_turn. */
+void delivery_set_retry(struct stream_delivery *delivery, struct retry_policy policy);
 void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills); /* see leader_set_capabilities */
 
 void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_span forms); /* see leader_set_forms */

@@ -166,7 +166,7 @@ void node_consumed(struct node *node, link_id link, size_t message_bytes);
 void node_taken(struct node *node, link_id link, uint64_t next);
 void node_done(struct node *node, link_id link, uint64_t sequence, enum task_outcome outcome);
 bool node_is_assigned(const struct node *node, link_id link, uint64_t sequence);
-void node_status(struct node *node, link_id link, uint64_t sequence, unsigned status);
+void node_fail(struct node *node, link_id link, uint64_t sequence, const struct member_failure *failed);
 void node_answer(struct node *node, link_id link, uint64_t sequence, struct bytes answer);
 void node_request(struct node *node, link_id link);    /* consumer_ask */
 void node_acknowledge(struct node *node, link_id link);

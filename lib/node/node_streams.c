@@ -170,9 +170,9 @@ bool node_is_assigned(const struct node *node, link_id link, uint64_t sequence)
 	return consumer_is_assigned(node->streams, link, sequence);
 }
 
-void node_status(struct node *node, link_id link, uint64_t sequence, unsigned status)
+void node_fail(struct node *node, link_id link, uint64_t sequence, const struct member_failure *failed)
 {
-	consumer_status(node->streams, link, sequence, status, node_outbox(node, PROTOCOL_STREAMS));
+	consumer_fail(node->streams, link, sequence, failed, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_answer(struct node *node, link_id link, uint64_t sequence, struct bytes answer)

@@ -13,7 +13,8 @@ static void check_round_trip(const struct group_checkpoint *checkpoint)
 	checkpoint_encode(checkpoint, &encoded);
 	enum error error = checkpoint_decode(buffer_bytes(&encoded), &again);
 	ASSERT(error == OK && again.cursor == checkpoint->cursor && again.records.count == checkpoint->records.count);
-	ASSERT(group_mode_has_same_order(&again.mode, &checkpoint->mode) && again.mode.attempts == checkpoint->mode.attempts);
+	ASSERT(group_mode_has_same_order(&again.mode, &checkpoint->mode) &&
+		again.mode.retry.attempts == checkpoint->mode.retry.attempts);
 	checkpoint_records_fini(&again.records);
 	buffer_fini(&encoded);
 }

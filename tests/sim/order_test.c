@@ -682,7 +682,7 @@ static void choose_workload(struct order_world *world)
 		world->stream.timing = raft_timing_default; /* heartbeats are most of the cost of a seed */
 	world->mode = draw(world, 3) == 0 ? (struct group_mode){.order = ORDER_TOTAL}
 					  : (struct group_mode){ORDER_BY_KEY, .field = "k"};
-	world->mode.attempts = 1 + (uint32_t)draw(world, 3);
+	world->mode.retry.attempts = 1 + (uint32_t)draw(world, 3);
 	world->long_percent = draw(world, 16);
 	world->offered = draw(world, 30);
 	for (struct model_record *record = world->record; record < world->record + RECORDS; record++) {

@@ -1,6 +1,7 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "streams/ledger/checkpoint.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/check.h"
@@ -11,10 +12,11 @@
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 
-#define FORMAT 1
-#define FORMAT_WITH_MODE 2
-#define FIELDS 9 /* without the mode */
 #define RUN_SIZE 26
+
+enum format { FORMAT_UNKNOWN, FORMAT_PLAIN, FORMAT_WITH_MODE, FORMAT_WITH_POLICY };
+
+static const size_t fields_of[] = {[FORMAT_PLAIN] = 9, [FORMAT_WITH_MODE] = 10, [FORMAT_WITH_POLICY] = 14};
 
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record)
 {
@@ -95,30 +97,77 @@ static void put_records(struct buffer *out, const struct checkpoint_records *rec
 	cbor_put_buffer(out, &runs);
 }
 
+/* Starts to read a checkpoint. */
+static enum format get_format(struct cbor *in, struct bytes stored)
+{
+	size_t fields = cbor_init_list(in, stored, fields_of[FORMAT_WITH_POLICY]);
+	uint64_t format = cbor_uint(in);
+
+	return format <= FORMAT_WITH_POLICY && fields == fields_of[format] ? (enum format)format : FORMAT_UNKNOWN;
+}
+
 bool checkpoint_has_mode(struct bytes stored)
 {
 	struct cbor in;
 
-	return cbor_init_list(&in, stored, FIELDS + 1) > FIELDS && cbor_uint(&in) == FORMAT_WITH_MODE;
+	return get_format(&in, stored) >= FORMAT_WITH_MODE;
 }
 
 uint64_t checkpoint_needs(struct bytes stored)
 {
 	struct cbor in;
+	enum format format = get_format(&in, stored);
 
-	(void)cbor_init_list(&in, stored, FIELDS + 1);
-	(void)cbor_uint(&in);
 	(void)cbor_text(&in);
-	return (checkpoint_has_mode(stored) ? SKILL_GATE : 0) | criteria_needs(cbor_bytes(&in));
+	return (format >= FORMAT_WITH_MODE ? SKILL_GATE : 0) | (format >= FORMAT_WITH_POLICY ? SKILL_V0_8 : 0) |
+		criteria_needs(cbor_bytes(&in));
+}
+
+static int compare_offset(const void *offset, const void *record)
+{
+	uint64_t a = *(const uint64_t *)offset, b = ((const struct checkpoint_record *)record)->offset;
+
+	return (a > b) - (a < b);
+}
+
+static bool is_failed(const void *self, uint64_t offset)
+{
+	const struct checkpoint_records *records = self;
+	const struct checkpoint_record *record = records->count > 0
+		? bsearch(&offset, records->record, records->count, sizeof *record, compare_offset)
+		: NULL;
+
+	return record != NULL && record->state == CHECKPOINT_FAILED;
+}
+
+void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct buffer *out)
+{
+	failure_texts_select(checkpoint->errors, is_failed, &checkpoint->records, out);
+}
+
+/* The oldest format that can hold it. */
+static enum format format_for(const struct group_checkpoint *checkpoint, struct bytes errors)
+{
+	if (checkpoint->mode.retry.backoff.first != 0 || checkpoint->is_on_hold || errors.size > 0 ||
+		checkpoint->receipts.size > 0)
+		return FORMAT_WITH_POLICY;
+	for (size_t i = 0; i < checkpoint->records.count; i++)
+		if (checkpoint->records.record[i].state == CHECKPOINT_WAITING)
+			return FORMAT_WITH_POLICY;
+	return group_mode_is_default(&checkpoint->mode) ? FORMAT_PLAIN : FORMAT_WITH_MODE;
 }
 
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)
 {
-	bool has_mode = !group_mode_is_default(&checkpoint->mode);
+	struct buffer errors = {0};
 
 	ASSERT(checkpoint->records.count <= CHECKPOINT_RECORDS_MAX);
-	cbor_put_array(out, FIELDS + (size_t)has_mode);
-	cbor_put_uint(out, has_mode ? FORMAT_WITH_MODE : FORMAT);
+	checkpoint_select_errors(checkpoint, &errors);
+	enum format format = format_for(checkpoint, buffer_bytes(&errors));
+	bool has_mode = format >= FORMAT_WITH_MODE;
+
+	cbor_put_array(out, fields_of[format]);
+	cbor_put_uint(out, format);
 	cbor_put_text(out, checkpoint->label);
 	cbor_put_bytes(out, checkpoint->criteria);
 	cbor_put_uint(out, checkpoint->cursor);
@@ -129,10 +178,18 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 	put_records(out, &checkpoint->records, checkpoint->lost, has_mode);
 	if (has_mode)
 		group_mode_put_stored(out, &checkpoint->mode, checkpoint->lessees);
+	if (format >= FORMAT_WITH_POLICY) {
+		group_mode_put_backoff(out, checkpoint->mode.retry.backoff);
+		cbor_put_bool(out, checkpoint->is_on_hold);
+		cbor_put_bytes(out, buffer_bytes(&errors));
+		cbor_put_bytes(out, checkpoint->receipts);
+	}
+	buffer_fini(&errors);
 }
 
-static bool get_records(struct bytes runs, struct group_checkpoint *checkpoint)
+static bool get_records(struct bytes runs, enum format format, struct group_checkpoint *checkpoint)
 {
+	uint8_t state_max = format >= FORMAT_WITH_POLICY ? CHECKPOINT_WAITING : CHECKPOINT_FAILED;
 	struct checkpoint_records *out = &checkpoint->records;
 	uint64_t cursor = checkpoint->cursor, end = 0;
 
@@ -146,7 +203,7 @@ static bool get_records(struct bytes runs, struct group_checkpoint *checkpoint)
 			.state = run[25]};
 
 		if (record.offset < end || record.offset > cursor || count > cursor - record.offset ||
-			count > CHECKPOINT_RECORDS_MAX - out->count || record.state > CHECKPOINT_FAILED)
+			count > CHECKPOINT_RECORDS_MAX - out->count || record.state > state_max)
 			return false;
 		if (count == 0)
 			checkpoint->lost = u64_min(record.holder, INT64_MAX);
@@ -170,7 +227,7 @@ static uint64_t take_number(struct bytes *rest, uint64_t max, bool *is_valid)
 	return number;
 }
 
-static bool get_packed_records(struct bytes rest, struct group_checkpoint *checkpoint)
+static bool get_packed_records(struct bytes rest, enum format format, struct group_checkpoint *checkpoint)
 {
 	struct buffer runs = {0};
 	bool is_valid = true;
@@ -189,7 +246,7 @@ static bool get_packed_records(struct bytes rest, struct group_checkpoint *check
 		put_run(&runs, &record, head / 2);
 		end = record.offset + head / 2;
 	}
-	is_valid = is_valid && rest.size == 0 && get_records(buffer_bytes(&runs), checkpoint);
+	is_valid = is_valid && rest.size == 0 && get_records(buffer_bytes(&runs), format, checkpoint);
 	buffer_fini(&runs);
 	return is_valid;
 }
@@ -206,11 +263,11 @@ static bool is_filter(struct bytes encoded)
 enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 {
 	struct group_checkpoint checkpoint = {.cursor = 0};
-	bool has_mode = checkpoint_has_mode(stored);
 	struct cbor in;
+	enum format format = get_format(&in, stored);
+	bool has_mode = format >= FORMAT_WITH_MODE;
 
-	cbor_init_array(&in, stored, FIELDS + (size_t)has_mode);
-	if (cbor_uint(&in) != FORMAT && !has_mode)
+	if (format == FORMAT_UNKNOWN)
 		return ERROR_MALFORMED;
 	checkpoint.label = cbor_text(&in);
 	checkpoint.criteria = cbor_bytes(&in);
@@ -222,7 +279,14 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 	struct bytes runs = cbor_bytes(&in);
 	if (has_mode)
 		checkpoint.mode = group_mode_get_stored(&in, &checkpoint.lessees);
-	if (!(has_mode ? get_packed_records : get_records)(runs, &checkpoint) || cbor_end(&in) != OK ||
+	if (format >= FORMAT_WITH_POLICY) {
+		checkpoint.mode.retry.backoff = group_mode_get_backoff(&in);
+		checkpoint.is_on_hold = cbor_bool(&in);
+		checkpoint.errors = cbor_bytes(&in);
+		checkpoint.receipts = cbor_bytes(&in);
+	}
+	if (!(has_mode ? get_packed_records : get_records)(runs, format, &checkpoint) || cbor_end(&in) != OK ||
+		!failure_texts_are_valid(checkpoint.errors) || checkpoint.receipts.size > CHECKPOINT_RECEIPTS_MAX ||
 		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !is_filter(checkpoint.criteria)) {
 		checkpoint_records_fini(&checkpoint.records);
 		return ERROR_MALFORMED;
@@ -246,6 +310,7 @@ struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *ch
 			summary.failed++;
 		} else {
 			summary.backlog++;
+			summary.waiting += record->state == CHECKPOINT_WAITING;
 			summary.offset = u64_min(summary.offset, record->offset);
 		}
 	}

@@ -3,30 +3,38 @@
  *
  *      [1, label, criteria, cursor, exposed, missed, epoch, members, records]
  *      [2, the same fields, the stored mode of group_mode.h]     only if the mode is not the default; it needs the gate
+ *      [3, the fields of format 2, backoff, is_on_hold, errors, receipts]
+ *                                                                only if one of these is set, or a record waits; it needs 0.8
  *
  * The criteria may need a gate too; see criteria_needs.
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
  * A run with the count 0 has `lost` as its holder. Version 0.4 ignores that run, so the count needs no gate.
  *
- * Many scattered records can wait behind one key, so format 2 packs each run. It has two CBOR numbers: the distance from the
- * previous run, and twice the count. If 1 is added to that, the holder, attempts, status and state follow as CBOR numbers.
+ * Many scattered records can wait behind one key, so formats 2 and 3 pack each run. It has two CBOR numbers: the distance
+ * from the previous run, and twice the count. If 1 is added to that, the holder, attempts, status and state follow as CBOR
+ * numbers. A waiting record has its due time in place of the holder.
  */
 #ifndef LEDGER_CHECKPOINT_H
 #define LEDGER_CHECKPOINT_H
 
 #include "core/base/bytes.h"
 #include "core/base/error.h"
+#include "streams/ledger/failure_texts.h"
 #include "streams/ledger/group_mode.h"
 
 #define CHECKPOINT_RECORDS_MAX 32768 /* keeps a checkpoint below the size limit of a command */
+#define CHECKPOINT_RECEIPTS_MAX 1024 /* bytes */
 
-enum checkpoint_state { CHECKPOINT_OPEN, CHECKPOINT_SUSPECT, CHECKPOINT_FAILED };
+enum checkpoint_state { CHECKPOINT_OPEN, CHECKPOINT_SUSPECT, CHECKPOINT_FAILED, CHECKPOINT_WAITING };
 
 /* The fields are those of struct open_record. */
 struct checkpoint_record {
 	uint64_t offset;
-	uint64_t holder;
+	union {
+		uint64_t holder;
+		uint64_t due; /* CHECKPOINT_WAITING: of its next attempt, in msec since 1970 */
+	};
 	uint32_t attempts;
 	uint8_t status;
 	uint8_t state; /* enum checkpoint_state */
@@ -41,7 +49,10 @@ struct checkpoint_records {
 /* The fields are those of struct account. The bytes are borrowed, and may be empty. */
 struct group_checkpoint {
 	struct bytes label, criteria, lessees;
+	struct bytes errors; /* see failure_texts.h; only those of failed records are encoded */
+	struct bytes receipts; /* of the latest operations, so that a resent one is not repeated; opaque here */
 	struct group_mode mode;
+	bool is_on_hold;
 	uint64_t cursor;
 	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */
 	uint64_t missed, lost;
@@ -53,6 +64,7 @@ struct group_checkpoint {
 struct checkpoint_summary {
 	uint64_t offset; /* of the first record that is neither acknowledged nor failed */
 	uint64_t backlog; /* the number of such records; with a filter, an upper bound */
+	uint64_t waiting; /* of the backlog: records with a due time, which may have passed */
 	uint64_t failed; /* in an ordered group, each blocks its key */
 	uint64_t lost; /* unfinished or failed records that were deleted; with a filter, an upper bound */
 };
@@ -62,8 +74,9 @@ void checkpoint_records_add(struct checkpoint_records *records, struct checkpoin
 size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t first);
 void checkpoint_records_fini(struct checkpoint_records *records);
 
-bool checkpoint_has_mode(struct bytes stored); /* it has format 2; the rest is not checked */
-uint64_t checkpoint_needs(struct bytes stored); /* the capabilities that its mode and its filter need */
+bool checkpoint_has_mode(struct bytes stored); /* it has format 2 or 3; the rest is not checked */
+uint64_t checkpoint_needs(struct bytes stored); /* the capabilities that its format and its filter need */
+void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct buffer *out); /* those that are encoded */
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);
 /* *out borrows from `stored`, and the caller frees out->records. ERROR_MALFORMED. */
 MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out);

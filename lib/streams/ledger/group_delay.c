@@ -27,9 +27,13 @@ struct group_delay group_delay_judge(const struct account *account, msec now, co
 {
 	const struct group_delay_timer *timer = &account->delay;
 	const struct open_record *oldest = NULL;
+	size_t runnable = account->mode.order == ORDER_NONE ? account->open_count : account->keys.queues.count;
 
-	if (account->presence != PRESENCE_CONNECTED)
+	if (account->presence != PRESENCE_CONNECTED || account->is_on_hold)
 		return (struct group_delay){.kind = DELAY_NONE};
+	if (load->is_full && account->mode.order != ORDER_TOTAL && account->waiting.count > 0 &&
+		account->waiting.count + account->blocked > runnable / 2)
+		return (struct group_delay){DELAY_WAITING_LIMIT, account_offset(account), account->waiting.count};
 	if (load->is_full && account_kept(account) > 0 && account_kept(account) == account->open_count)
 		return (struct group_delay){DELAY_FAILED_LIMIT, account->cursor, account->open_count};
 	if (load->is_full && account->mode.order == ORDER_BY_KEY && account->keys.queues.count == 1 &&
@@ -38,7 +42,8 @@ struct group_delay group_delay_judge(const struct account *account, msec now, co
 	LIST_EACH (node, &account->open) {
 		const struct open_record *record = open_record_of(node);
 
-		if (record->is_parked || account_is_exhausted(account, record, load->attempts_max))
+		if (record->is_parked || record->block != BLOCK_NONE ||
+			(load->attempts_max > 0 && record->attempts >= load->attempts_max))
 			continue;
 		if (record->attempts >= GROUP_DELAY_ATTEMPTS)
 			return (struct group_delay){DELAY_RETRYING, record->offset, record->attempts};

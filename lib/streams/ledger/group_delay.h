@@ -25,7 +25,8 @@ enum group_delay_kind {
 	DELAY_RETRYING,
 	DELAY_KEY_LIMIT,
 	DELAY_FAILED_LIMIT, /* kept records fill the group */
-	DELAY_SLOW_CONSUMER /* the producer waits for a paused consumer, plain or not; group_delay_judge never returns it */
+	DELAY_SLOW_CONSUMER, /* the producer waits for a paused consumer, plain or not; group_delay_judge never returns it */
+	DELAY_WAITING_LIMIT /* the group is full, mostly of records that wait for their next attempt, or of their keys */
 };
 
 struct group_delay {
@@ -47,7 +48,7 @@ void group_delay_update(struct group_delay_timer *timer, msec now, bool has_work
 
 struct group_load {
 	uint64_t waiting; /* unfinished records for which no command runs */
-	uint64_t attempts_max; /* of the stream; 0: no limit */
+	uint64_t attempts_max; /* of the group; 0: no limit */
 	bool is_full; /* the limit of open records holds back later ones */
 };
 

@@ -17,6 +17,7 @@
 /* Limit for `finished`. Beyond it, the newest ranges are forgotten, so their records are redelivered. */
 #define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
 #define ALLOCATION_OVERHEAD 16 /* bytes */
+#define WAIT_ORDER_BITS 16 /* of the offset in the key of a waiting record: equal times mostly keep their order */
 
 static void raise_to(uint64_t *value, uint64_t least)
 {
@@ -131,7 +132,8 @@ size_t account_index_memory(const struct account *account)
 	const struct number_table *keys = &account->keys.queues;
 
 	return account->open_count * (sizeof(struct open_record) + 2 * ALLOCATION_OVERHEAD) + account->inline_bytes +
-		keys->count * (sizeof(struct key_queue) + ALLOCATION_OVERHEAD) + keys->capacity * sizeof *keys->slot;
+		keys->count * (sizeof(struct key_queue) + ALLOCATION_OVERHEAD) + keys->capacity * sizeof *keys->slot +
+		account->waiting.capacity * sizeof(struct heap_node *);
 }
 
 void account_set_block(struct account *account, struct open_record *record, enum record_block block)
@@ -141,11 +143,35 @@ void account_set_block(struct account *account, struct open_record *record, enum
 	record->block = (uint8_t)block;
 }
 
+void account_delay(struct account *account, struct open_record *record, msec due)
+{
+	ASSERT(due >= 0);
+	heap_set(&account->waiting, &record->wait, (uint64_t)due << WAIT_ORDER_BITS | record->offset % (1u << WAIT_ORDER_BITS));
+}
+
+void account_end_delay(struct account *account, struct open_record *record)
+{
+	if (!open_record_waits(record))
+		return;
+	heap_remove(&account->waiting, &record->wait);
+	if (account->waiting.count == 0)
+		heap_fini(&account->waiting);
+}
+
+struct open_record *account_next_due(const struct account *account, msec *due)
+{
+	struct heap_node *first = heap_first(&account->waiting);
+
+	*due = first != NULL ? (msec)(first->key >> WAIT_ORDER_BITS) : MSEC_NEVER;
+	return first != NULL ? LIST_OF(first, struct open_record, wait) : NULL;
+}
+
 void account_finish(struct account *account, struct open_record *record)
 {
 	ASSERT(account->open_count > 0 && account->open_bytes >= record->size);
 	list_remove(&record->place);
 	list_remove(&record->queue);
+	account_end_delay(account, record);
 	key_queues_remove(&account->keys, record);
 	account_set_block(account, record, BLOCK_NONE);
 	account->open_count--;

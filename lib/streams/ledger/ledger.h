@@ -25,6 +25,7 @@
 #ifndef LEDGER_LEDGER_H
 #define LEDGER_LEDGER_H
 
+#include "core/base/heap.h"
 #include "core/base/list.h"
 #include "streams/records/criteria.h"
 #include "streams/ledger/absent_readers.h"
@@ -54,7 +55,7 @@ struct open_record {
 	bool is_marked;         /* a member may have seen it, so it is marked as redelivered */
 	bool is_suspect;        /* it may have crashed its last member, so it is retried alone. Implies is_marked */
 	uint8_t block;          /* enum record_block; see account_set_block */
-	/* The rest is not stored. */
+	/* The rest is not stored, except for `due_date` in a checkpoint. */
 	bool is_held;
 	bool is_parked;         /* see key_queues.h */
 	uint8_t head_size;      /* after account_drop_copy: the part of `size` that precedes the content */
@@ -65,7 +66,8 @@ struct open_record {
 	struct list queue;      /* in one of the lists of its group or member */
 	uint64_t turn;          /* held: its position on the member's link. Dead-lettered: its ticket */
 	msec assigned_at;       /* to its last member */
-	msec due;               /* of the next attempt */
+	struct heap_node wait;  /* in account.waiting; see account_delay */
+	msec due_date;          /* of the next attempt while it waits, since 1970 */
 	msec written_at;        /* on the monotonic clock, if it was opened from memory */
 	struct stamp stamp;
 	struct bytes encoded;   /* as in a batch; empty: it has to be read from the disk */
@@ -94,6 +96,8 @@ struct account {
 	char *label; /* the name as text; NULL: unknown */
 	uint64_t epoch; /* see struct stream_session */
 	struct group_mode mode;
+	bool is_on_hold; /* an operator has paused it, so no record is delivered; only in a replicated stream */
+	struct heap waiting; /* struct open_record, by the time of the next attempt */
 	struct buffer lessees; /* as in group_mode.h */
 	struct key_queues keys;
 	struct group_delay_timer delay;
@@ -129,12 +133,9 @@ static inline bool account_keeps(const struct account *account, const struct ope
 	return account->mode.order == ORDER_NONE && record->block == BLOCK_ACTIVE;
 }
 
-/* Whether the record gets no more attempts. stream_max: the limit for a group without its own; 0: none. */
-static inline bool account_is_exhausted(const struct account *account, const struct open_record *record, uint64_t stream_max)
+static inline bool open_record_waits(const struct open_record *record)
 {
-	uint64_t max = account->mode.attempts > 0 ? account->mode.attempts : stream_max;
-
-	return record->block != BLOCK_NONE || (max > 0 && record->attempts >= max);
+	return record->wait.place != 0;
 }
 
 struct ledger {
@@ -193,6 +194,12 @@ size_t open_record_content_size(const struct open_record *record); /* also after
 size_t account_index_memory(const struct account *account); /* bytes that the open records take without `loaded` */
 void account_set_block(struct account *account, struct open_record *record, enum record_block block);
 void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
+
+/* Makes the record wait for its next attempt. due: on the monotonic clock. */
+void account_delay(struct account *account, struct open_record *record, msec due);
+void account_end_delay(struct account *account, struct open_record *record); /* it need not be waiting */
+/* Returns the waiting record that is due first, and its time. Without any: NULL and MSEC_NEVER. */
+struct open_record *account_next_due(const struct account *account, msec *due);
 
 /* Adds the records that the account is done with, including those that its filter left out. */
 void account_add_done(const struct account *account, struct ranges *set);

@@ -100,6 +100,9 @@ struct consumer_options {
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */
 	struct group_mode mode;            /* of the group. With an order, see member_lease.h */
+	/* With one of these two or a backoff, a producer without the features of 0.8 is lost with ERROR_OLDER_RELEASE. */
+	uint64_t batch;                    /* one command gets up to so many records, at most UINT32_MAX; 0: no batches */
+	bool rejects;                      /* the member is configured to reject records */
 };
 
 /* What became of a record that a crew was given. */
@@ -108,6 +111,14 @@ enum task_outcome {
 	TASK_FAILED,               /* somebody tries again later */
 	TASK_NOT_STARTED,          /* somebody else gets it at once; we get nothing more before consumer_ask */
 	TASK_INTERRUPTED           /* as TASK_NOT_STARTED, but the redelivery is marked. It is not an attempt */
+};
+
+/* How a failed record ran. A batch counts once for the member's slowdown, and fails none of its records for good. */
+enum failure_scope { FAILED_ALONE, FAILED_BATCH_FIRST, FAILED_BATCH_REST };
+
+struct member_failure {
+	struct work_failure failure;
+	enum failure_scope scope;
 };
 
 struct consumer *consumer_new(struct streams *streams, msec now, const struct consumer_options *options);
@@ -202,8 +213,9 @@ void consumer_taken(struct streams *streams, link_id link, uint64_t next, struct
 void consumer_done(struct streams *streams, link_id link, uint64_t sequence, enum task_outcome outcome, struct outbox *out);
 /* Whether the record has no result yet, and the producer has sent it on the link that is open now. */
 bool consumer_is_assigned(const struct streams *streams, link_id link, uint64_t sequence);
-/* Before consumer_done(TASK_FAILED): the exit status of the command, up to 255. */
-void consumer_status(struct streams *streams, link_id link, uint64_t sequence, unsigned status, struct outbox *out);
+/* As consumer_done(TASK_FAILED), with details. A producer of version 0.7 gets only the status. */
+void consumer_fail(struct streams *streams, link_id link, uint64_t sequence, const struct member_failure *failed,
+	struct outbox *out);
 /* Before consumer_done(TASK_DONE): the answer to a record. */
 void consumer_answer(struct streams *streams, link_id link, uint64_t sequence, struct bytes answer, struct outbox *out);
 void consumer_ask(struct streams *streams, link_id link, struct outbox *out);      /* there is room again */

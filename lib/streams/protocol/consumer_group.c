@@ -125,6 +125,8 @@ static void crew_free(struct crew *crew)
 	list_remove(&crew->place);
 	buffer_fini(&crew->commit.encoded);
 	checkpoint_records_fini(&crew->commit.failed);
+	buffer_fini(&crew->commit.errors);
+	buffer_fini(&crew->commit.receipts);
 	record_cursor_fini(&crew->fresh);
 	memory_claim_fini(&crew->fixed_claim);
 	memory_claim_fini(&crew->records_claim);
@@ -207,6 +209,8 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 		list_append(&crew->unloaded, &record->queue);
 		if (account_keeps(account, record) && !crew_keeps_failed(crew))
 			account_set_block(account, record, BLOCK_DISMISSED); /* this run stores dead letters */
+		if (record->due_date != 0)
+			crew_restore_delay(crew, now, record);
 		if (record->holder != 0 && !crew_is_ordered(crew))
 			crew->reclaim_until = now + RECLAIM_WITHIN;
 	}
@@ -309,8 +313,8 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	}
 	crew->account->presence = PRESENCE_CONNECTED;
 	account_set_label(crew->account, bytes_of_text(wish->label));
-	if (wish->mode.attempts > 0)
-		crew->account->mode.attempts = wish->mode.attempts;
+	if (!crew_stores_0_8(crew)) /* otherwise only an operator changes the policy */
+		crew->account->mode.retry = retry_policy_merge(wish->mode.retry, crew->account->mode.retry);
 	crew->workers++;
 	crew->commit.has_new_members = true;
 	list_append(&crew->members, &worker->member_place);
@@ -321,6 +325,8 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	worker->account = crew->account;
 	worker->credit = member_credit_new(wish->room, wish->room_max);
 	worker->key = wish->reader.key;
+	worker->has_work = wish->has_work;
+	worker->runs_batches = wish->work.batch > 0;
 	worker->reached = producer->next;
 	worker->reclaims = worker->has_intro && !crew_is_ordered(crew);
 	crew_lease_join(worker, now);

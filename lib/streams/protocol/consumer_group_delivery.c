@@ -17,7 +17,6 @@
  */
 #include "streams/protocol/streams_internal.h"
 
-#include "core/base/backoff.h"
 #include "core/base/check.h"
 #include "core/base/checksum.h"
 #include "core/base/minmax.h"
@@ -30,8 +29,9 @@
 #define MEMBER_RESERVE 1024         /* open records for each member that a grown window leaves unused */
 #define REASSIGN_WITHIN 2000        /* msec for which a group waits while a member gets its own records back */
 #define STATUS_OVERSIZED 65         /* reported for a record above a member's maximum size */
-
-static const struct backoff retry_backoff = {.min = 1000, .max = 60000, .growth_percent = 100};
+#define RETURN_DELAY 1000           /* msec for a record that returns without a failed attempt: after a crash, or oversized */
+#define SUCCESSOR_WAIT_MAX 60000    /* msec; the successor of a sole member does not wait for a later retry */
+#define RETRY_SEARCH_MAX 256        /* ready records that a retry passes on its way to its place */
 
 /* ---- queues ---- */
 
@@ -53,72 +53,102 @@ static void dead_letter(struct crew *crew, struct open_record *record)
 	account_finish(crew->account, record);
 }
 
+/*
+ * A journal shows a pending dead letter only by its attempts. A leader stores the verdict, so a limit that was lowered
+ * leaves each record a last attempt.
+ */
 static bool is_exhausted(const struct crew *crew, const struct open_record *record)
 {
-	return account_is_exhausted(crew->account, record, crew->producer->options.tries_max);
+	return record->block != BLOCK_NONE ||
+		(!crew->producer->options.is_leader && record->attempts >= crew_policy(crew).attempts);
 }
 
-void crew_make_ready(struct crew *crew, struct open_record *record)
+static void give_up(struct crew *crew, struct open_record *record)
 {
-	struct list *queue = record->is_suspect ? &crew->suspects : &crew->ready, *before;
+	if (crew_keeps_failed(crew) || (crew_is_ordered(crew) && record->block != BLOCK_DISMISSED))
+		crew_block(crew, record);
+	else if (crew->producer->options.is_leader)
+		crew_note_failed(crew, record);
+	else
+		dead_letter(crew, record);
+}
 
+/* Removes the record from its list. Returns false, and frees it, if a leader has deleted it meanwhile. */
+static bool unlist(struct crew *crew, struct open_record *record)
+{
 	list_remove(&record->queue);
 	if (crew->producer->options.is_leader && record->offset < producer_first(crew->producer)) {
 		account_lose(crew->account, 1);
 		account_finish(crew->account, record);
-		return;
+		return false;
 	}
-	if (is_exhausted(crew, record)) {
-		if (crew_keeps_failed(crew) || (crew_is_ordered(crew) && record->block != BLOCK_DISMISSED))
-			crew_block(crew, record);
-		else if (crew->producer->options.is_leader)
-			crew_note_failed(crew, record);
-		else
-			dead_letter(crew, record);
-		return;
-	}
-	if (key_queues_park(&crew->account->keys, record))
-		return;
-	before = queue->prev;
-	while (before != queue && crew_record_of(before)->offset > record->offset)
-		before = before->prev;
-	list_append(before->next, &record->queue);
+	return true;
 }
 
-static void schedule_retry(struct crew *crew, struct open_record *record, msec due)
+/* Retries become due in any order, so sorting thousands of them would take quadratic time. */
+static void insert_by_offset(struct list *queue, struct open_record *record)
 {
-	struct list *before = crew->resting.prev;
+	struct list *before = queue->prev;
+	size_t left = record->attempts > 0 ? RETRY_SEARCH_MAX : SIZE_MAX;
 
-	list_remove(&record->queue);
-	record->due = due;
-	while (before != &crew->resting && crew_record_of(before)->due > due)
+	for (; left > 0 && before != queue && crew_record_of(before)->offset > record->offset; left--)
 		before = before->prev;
-	list_append(before->next, &record->queue);
+	list_append(left > 0 ? before->next : queue, &record->queue);
 }
 
-static void fail(struct subscription *worker, msec now, struct open_record *record)
+void crew_make_ready(struct crew *crew, struct open_record *record)
+{
+	if (!unlist(crew, record))
+		return;
+	if (open_record_waits(record))
+		list_append(&crew->resting, &record->queue);
+	else if (is_exhausted(crew, record))
+		give_up(crew, record);
+	else if (!key_queues_park(&crew->account->keys, record))
+		insert_by_offset(record->is_suspect ? &crew->suspects : &crew->ready, record);
+}
+
+static void fail(struct subscription *worker, msec now, struct open_record *record, const struct member_failure *failed)
 {
 	struct crew *crew = worker->crew;
+	struct retry_policy policy = crew_policy(crew);
+	struct work_failure failure = failed->failure;
 
 	worker->retry_due = 0;
-	record->attempts += record->attempts < UINT32_MAX;
+	if (!unlist(crew, record))
+		return;
 	record->is_marked = true;
-	if (is_exhausted(crew, record)) {
-		crew_make_ready(crew, record);
+	record->attempts += record->attempts < UINT32_MAX - 1;
+	if (failed->scope != FAILED_ALONE) {
+		/* Its last attempt runs alone, even if the limit was lowered while the batch ran. */
+		record->attempts = (uint32_t)u64_min(record->attempts, policy.attempts - 1);
+		failure.is_rejected = false;
+	}
+	struct retry_decision decision = retry_decide(&policy, record->attempts, &failure);
+
+	if (decision.verdict == RETRY_LATER) {
+		worker->retry_due = now + decision.delay;
+		crew_delay(crew, now, record, decision.delay);
 		return;
 	}
-	worker->retry_due = now + backoff_after(&retry_backoff, record->attempts);
-	schedule_retry(crew, record, worker->retry_due);
+	if (crew->producer->options.is_leader)
+		failure_texts_set(&crew->commit.errors, record->offset, failure.error);
+	give_up(crew, record);
 }
+
+/* A failure about which the member has sent no details. */
+static const struct member_failure plain_failure = {.failure = {.status = -1, .delay = MSEC_NEVER}};
 
 /* ---- assignment ---- */
 
 /* The field `tries` of GIVEN. Unless it is 0, the member marks the records as redelivered. */
-static uint64_t tries_of(const struct open_record *record)
+static uint64_t tries_of(const struct subscription *worker, const struct open_record *record)
 {
 	if (record->is_suspect)
 		return STREAM_TRIES_ALONE | record->attempts;
-	return record->attempts > 0 ? record->attempts : record->is_marked || record->stamp.again;
+	if (record->attempts > 0 || !(record->is_marked || record->stamp.again))
+		return record->attempts;
+	return worker->has_work ? STREAM_TRIES_MARKED : 1;
 }
 
 static bool is_oversized(const struct subscription *worker, const struct open_record *record)
@@ -198,8 +228,8 @@ static bool fits(const struct subscription *worker, const struct assignment *ass
 	return record != NULL && record->encoded.size > 0 && record->offset == first->offset + assignment->count &&
 		record->offset < record_form_boundary(worker->producer->options.forms, first->offset) &&
 		assignment->records.size + record->size <= u64_min(MESSAGE_BYTES, worker->window) &&
-		tries_of(record) == tries_of(first) && (!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) &&
-		!is_oversized(worker, record);
+		tries_of(worker, record) == tries_of(worker, first) &&
+		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
 }
 
 static void hold(struct subscription *worker, msec now, struct assignment *assignment, struct open_record *record)
@@ -207,6 +237,7 @@ static void hold(struct subscription *worker, msec now, struct assignment *assig
 	assignment->first = assignment->count++ == 0 ? record : assignment->first;
 	buffer_append(&assignment->records, record->encoded);
 	list_move(&worker->held, &record->queue);
+	account_end_delay(worker->account, record);
 	record->is_held = true;
 	record->assigned_at = now;
 	record->member = worker->key;
@@ -228,11 +259,22 @@ static void report_fields(struct subscription *worker, msec now, struct outbox *
 		subscription_send(worker, now, report, out);
 }
 
+static void report_policy(struct subscription *worker, msec now, struct outbox *out)
+{
+	struct retry_policy policy = crew_policy(worker->crew);
+
+	if (!worker->has_work ||
+		(policy.attempts == worker->policy.attempts && backoff_range_equal(policy.backoff, worker->policy.backoff)))
+		return;
+	worker->policy = policy;
+	subscription_send(worker, now, stream_wire_policy(&policy), out);
+}
+
 static void send_given(struct subscription *worker, msec now, struct assignment *assignment, struct outbox *out)
 {
 	const struct open_record *first = assignment->first;
 	struct bytes records = buffer_bytes(&assignment->records);
-	struct offer offer = {.message = stream_wire_given(first->offset, assignment->count, tries_of(first), records),
+	struct offer offer = {.message = stream_wire_given(first->offset, assignment->count, tries_of(worker, first), records),
 		.digest = checksum_of(records),
 		.bytes = records.size,
 		.records = assignment->count,
@@ -240,6 +282,7 @@ static void send_given(struct subscription *worker, msec now, struct assignment 
 		.stamp = &first->stamp};
 
 	report_fields(worker, now, out); /* the member may exit after these records */
+	report_policy(worker, now, out);
 	worker->turn = ++worker->crew->turns;
 	worker->reached = first->offset + assignment->count;
 	(void)subscription_offer(worker, now, &offer, out);
@@ -256,13 +299,13 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	worker->turn = ++crew->turns;
 	LIST_EACH (node, &crew->members) {
 		if (!is_oversized(crew_member_of(node), record)) {
-			schedule_retry(crew, record, now + retry_backoff.min);
+			crew_delay(crew, now, record, RETURN_DELAY);
 			return;
 		}
 	}
 	subscription_send(worker, now, stream_wire_oversized(record->offset, open_record_content_size(record)), out);
 	record->status = STATUS_OVERSIZED;
-	fail(worker, now, record);
+	fail(worker, now, record, &plain_failure);
 }
 
 /* Assigns up to `max` consecutive records, starting with `record`. Returns false if that record has to wait. */
@@ -417,6 +460,8 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 		if (worker->reclaims && !worker->ended && now < worker->since + REASSIGN_WITHIN)
 			return worker->since + REASSIGN_WITHIN;
 	}
+	if (crew->account->is_on_hold) /* a member has got its own records back, so that it can report their results */
+		return MSEC_NEVER;
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
 	msec delayed_until = crew_delay_successor(crew, now, out);
@@ -465,12 +510,11 @@ static void send_gap_and_end(struct crew *crew, msec now, struct outbox *out)
 
 void crew_feed(struct crew *crew, msec now, struct outbox *out)
 {
-	msec due;
+	msec due, retry_due;
 
 	ASSERT(crew->workers > 0);
 	crew_memory_begin(crew);
-	while (!list_is_empty(&crew->resting) && crew_record_of(crew->resting.next)->due <= now)
-		crew_make_ready(crew, crew_record_of(crew->resting.next));
+	crew_wake(crew, now);
 	crew_leases_expire(crew, now);
 	while (!list_is_empty(&crew->account->keys.released))
 		crew_make_ready(crew, crew_record_of(crew->account->keys.released.next));
@@ -480,13 +524,13 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 		LIST_EACH_OF (struct subscription, worker, member_place, &crew->members)
 			report_fields(worker, now, out);
 	crew_memory_settle(crew);
-	group_delay_update(&crew->account->delay, now, crew->held > 0 || !list_is_empty(&crew->resting));
+	group_delay_update(&crew->account->delay, now,
+		!crew->account->is_on_hold && (crew->held > 0 || !list_is_empty(&crew->resting)));
 	crew_note_cursor(crew);
 	window_update(crew->producer);
 	send_gap_and_end(crew, now, out);
-	if (!list_is_empty(&crew->resting))
-		due = msec_min(due, crew_record_of(crew->resting.next)->due);
-	stream_timer_set(crew->producer->streams, &crew->timer, due);
+	(void)account_next_due(crew->account, &retry_due);
+	stream_timer_set(crew->producer->streams, &crew->timer, msec_min(due, retry_due));
 }
 
 void crews_feed(struct producer *producer, msec now, struct outbox *out)
@@ -540,6 +584,28 @@ void crew_note_status(struct subscription *worker, const struct stream_message *
 		record->status = (uint8_t)status->status;
 }
 
+/* A rejection blames the record, not the member. */
+static void take_failure(struct subscription *worker, msec now, struct open_record *record, const struct member_failure *failed)
+{
+	worker->is_busy = false;
+	record->is_suspect = false;
+	if (worker->runs_commands && failed->scope != FAILED_BATCH_REST && !failed->failure.is_rejected)
+		(void)breaker_fail(&worker->breaker, now, record->offset);
+	fail(worker, now, record, failed);
+}
+
+bool crew_hear_failure(struct subscription *worker, msec now, const struct stream_message *failed)
+{
+	struct open_record *record = find_held(worker, failed->sequence);
+
+	if (record == NULL)
+		return false;
+	release(worker, record);
+	record->status = (uint8_t)failed->failed.failure.status;
+	take_failure(worker, now, record, &failed->failed);
+	return true;
+}
+
 bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done)
 {
 	struct open_record *record = find_held(worker, done->sequence);
@@ -549,20 +615,17 @@ bool crew_hear(struct subscription *worker, msec now, const struct stream_messag
 	release(worker, record);
 	worker->is_busy = done->outcome == TASK_NOT_STARTED || done->outcome == TASK_INTERRUPTED;
 	record->is_marked |= done->outcome == TASK_INTERRUPTED;
-	record->is_suspect &= done->outcome != TASK_FAILED;
 	if (done->outcome == TASK_DONE) {
 		group_delay_acknowledge(&worker->account->delay, record->assigned_at);
 		breaker_succeed(&worker->breaker);
 		worker->retry_due = 0;
-	} else if (done->outcome == TASK_FAILED && worker->runs_commands) {
-		(void)breaker_fail(&worker->breaker, now, record->offset);
 	}
 	if (done->outcome == TASK_DONE && worker->producer->options.wants_answers)
 		producer_put_fact(worker->producer, PRODUCER_ANSWERED)->sequence = done->sequence;
 	if (done->outcome == TASK_DONE)
 		account_finish(worker->account, record);
 	else if (done->outcome == TASK_FAILED)
-		fail(worker, now, record);
+		take_failure(worker, now, record, &plain_failure);
 	else
 		crew_make_ready(worker->crew, record);
 	return true;
@@ -622,16 +685,16 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 			record->holder = worker->key;
 		record->is_suspect |= is_crash;
 		if (is_crash)
-			worker->retry_due = now + retry_backoff.min;
+			worker->retry_due = now + RETURN_DELAY;
 		if (is_attempt)
-			fail(worker, now, record);
+			fail(worker, now, record, &plain_failure);
 		else if (is_crash)
-			schedule_retry(worker->crew, record, now + retry_backoff.min);
+			crew_delay(worker->crew, now, record, RETURN_DELAY);
 		else
 			crew_make_ready(worker->crew, record);
 	}
 	if (worker->credit.max == 1 && (is_crash || how->reason == ERROR_READER_FAILED))
-		worker->crew->successor_at = worker->retry_due;
+		worker->crew->successor_at = worker->retry_due <= now + SUCCESSOR_WAIT_MAX ? worker->retry_due : 0;
 }
 
 static void finish_dead(struct crew *crew, uint64_t ticket)

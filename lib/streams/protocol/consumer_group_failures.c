@@ -1,12 +1,78 @@
 /*
- * consumer_group_failures.c - what a consumer group does after failures: blocked keys, kept records, and the return of a sole
- * member.
+ * consumer_group_failures.c - what a consumer group does after failures: delays, blocked keys, kept records, and the return of a
+ * sole member.
  */
 #include "streams/protocol/streams_internal.h"
 
 #include "core/base/minmax.h"
+#include "mesh/discovery/catalog.h"
 
 #define PREDECESSOR_WITHIN 5000 /* msec for a member to answer a probe, or for its link to end */
+
+/* ---- records that wait for their next attempt ---- */
+
+struct retry_policy crew_policy(const struct crew *crew)
+{
+	const struct producer_options *options = &crew->producer->options;
+	struct retry_policy stream = {options->tries_max > 0 ? options->tries_max : RETRY_UNLIMITED, options->backoff};
+
+	return retry_policy_merge(crew->account->mode.retry, retry_policy_merge(stream, retry_policy_of_groups));
+}
+
+static msec wall_of(const struct crew *crew, msec now)
+{
+	const struct catalog *catalog = crew->producer->streams->catalog;
+	msec wall = catalog != NULL ? catalog_wall(catalog, now) : MSEC_NEVER;
+
+	return wall != MSEC_NEVER ? wall : now;
+}
+
+void crew_delay(struct crew *crew, msec now, struct open_record *record, msec delay)
+{
+	record->due_date = wall_of(crew, now) + delay;
+	account_delay(crew->account, record, now + delay);
+	list_move(&crew->resting, &record->queue);
+	crew_limit_copy(crew, record);
+}
+
+void crew_restore_delay(struct crew *crew, msec now, struct open_record *record)
+{
+	msec delay = record->due_date - wall_of(crew, now);
+
+	if (delay > 0)
+		account_delay(crew->account, record, now + msec_min(delay, RETRY_DELAY_MAX));
+}
+
+static void end_wait(struct crew *crew, struct open_record *record)
+{
+	account_end_delay(crew->account, record);
+	if (record->size > 0) /* otherwise that happens when it is loaded */
+		crew_make_ready(crew, record);
+}
+
+void crew_wake(struct crew *crew, msec now)
+{
+	struct open_record *record;
+	msec due;
+
+	while ((record = account_next_due(crew->account, &due)) != NULL && due <= now)
+		end_wait(crew, record);
+}
+
+uint64_t crew_end_waits(struct crew *crew, struct range offsets)
+{
+	uint64_t count = 0;
+
+	LIST_EACH_OF_SAFE (struct open_record, record, place, &crew->account->open) {
+		if (open_record_waits(record) && record->offset >= offsets.first && record->offset < offsets.end) {
+			end_wait(crew, record);
+			count++;
+		}
+	}
+	if (count > 0)
+		crew->successor_at = 0;
+	return count;
+}
 
 /* ---- blocked keys and kept records ---- */
 

@@ -93,7 +93,7 @@ static void release_records(struct crew *crew)
 static uint64_t fixed_size(const struct crew *crew)
 {
 	return GROUP_SIZE + crew->commit.encoded.capacity + crew->commit.failed.capacity * sizeof *crew->commit.failed.record +
-		crew->lessees.count * LESSEE_SIZE;
+		crew->commit.errors.capacity + crew->commit.receipts.capacity + crew->lessees.count * LESSEE_SIZE;
 }
 
 void crew_memory_settle(struct crew *crew)

@@ -115,12 +115,19 @@ bool consumer_is_assigned(const struct streams *streams, link_id id, uint64_t se
 	return target.source != NULL && dedup_link_is_bound(&target.link->dedup, sequence);
 }
 
-void consumer_status(struct streams *streams, link_id id, uint64_t sequence, unsigned status, struct outbox *out)
+void consumer_fail(struct streams *streams, link_id id, uint64_t sequence, const struct member_failure *failed,
+	struct outbox *out)
 {
 	struct target target = target_of(streams, id);
+	bool is_assigned = target.source != NULL && dedup_link_is_bound(&target.link->dedup, sequence);
 
-	if (target.source != NULL && dedup_link_is_bound(&target.link->dedup, sequence))
-		outbox_send(out, target.source->link->id, stream_wire_status(sequence, status));
+	if (is_assigned && stream_link_has_0_8(target.source->link)) {
+		outbox_send(out, target.source->link->id, stream_wire_failed(sequence, failed));
+		dedup_link_close(&target.link->dedup, sequence);
+	} else if (is_assigned && failed->failure.status >= 0) {
+		outbox_send(out, target.source->link->id, stream_wire_status(sequence, (uint8_t)failed->failure.status));
+	}
+	consumer_done(streams, id, sequence, TASK_FAILED, out);
 }
 
 void consumer_answer(struct streams *streams, link_id id, uint64_t sequence, struct bytes answer, struct outbox *out)

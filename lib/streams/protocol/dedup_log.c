@@ -257,6 +257,14 @@ void dedup_log_finish(struct dedup_log *log, struct dedup_link *link, uint64_t o
 	range_free(range);
 }
 
+void dedup_link_close(struct dedup_link *link, uint64_t offset)
+{
+	struct dedup_range *range = range_of(link, offset);
+
+	ASSERT(range != NULL);
+	range_free(range_isolate(range, (struct range){offset, offset + 1}));
+}
+
 bool dedup_link_is_bound(const struct dedup_link *link, uint64_t offset)
 {
 	const struct dedup_range *range = range_of(link, offset);

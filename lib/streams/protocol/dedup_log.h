@@ -64,6 +64,7 @@ void dedup_log_expose(struct dedup_log *log, const struct dedup_link *link, uint
 /* Closes one open record, and sends DONE if it is bound. A record that is not open is ignored. */
 void dedup_log_finish(struct dedup_log *log, struct dedup_link *link, uint64_t offset, enum task_outcome outcome,
 	struct outbox *out);
+void dedup_link_close(struct dedup_link *link, uint64_t offset); /* an open record whose failure the caller has sent */
 bool dedup_link_is_bound(const struct dedup_link *link, uint64_t offset); /* the record is open and bound */
 
 void dedup_log_check(const struct dedup_log *log);

@@ -109,7 +109,7 @@ enum error leader_refusal(const struct producer *producer, const struct stream_l
 	struct bytes criteria)
 {
 	uint64_t stored = (group_mode_is_default(&wish->mode) ? 0 : SKILL_GATE) |
-		(wish->room > 0 ? criteria_needs(criteria) : 0);
+		(wish->room > 0 ? criteria_needs(criteria) : 0) | (stream_work_needs_0_8(&wish->work) ? SKILL_V0_8 : 0);
 
 	if (!wish->has_intro)
 		return ERROR_NOT_ALLOWED;
@@ -155,9 +155,10 @@ void leader_set_capabilities(struct producer *producer, uint64_t skills)
 	producer->storable = skills;
 }
 
-void leader_set_attempts(struct producer *producer, uint64_t attempts_max)
+void leader_set_retry(struct producer *producer, struct retry_policy policy)
 {
-	producer->options.tries_max = attempts_max;
+	producer->options.tries_max = policy.attempts;
+	producer->options.backoff = policy.backoff;
 }
 
 void leader_set_cache(struct producer *producer, size_t size)

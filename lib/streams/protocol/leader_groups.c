@@ -13,12 +13,24 @@
 #define RESERVE_MIN 64 /* records */
 #define RESERVE_MAX (1u << 22)
 #define RESERVE_GROWTH 8 /* times the progress since the last checkpoint */
+#define DUE_STEP 1000 /* msec; stored due times are rounded up to this, so that neighbours form a run */
 #define RESEND_AFTER 1000 /* msec */
 #define REJOIN_WITHIN 3000 /* msec after which a restored group stores that its members have not returned */
 
 bool crew_is_committed(const struct crew *crew, msec now)
 {
-	return !crew->producer->options.is_leader || now < crew->commit.valid_until;
+	return !crew->producer->options.is_leader ||
+		(now < crew->commit.valid_until && crew_has_committed_edit(crew, crew->commit.edits));
+}
+
+uint64_t crew_note_edit(struct crew *crew)
+{
+	return ++crew->commit.edits;
+}
+
+bool crew_has_committed_edit(const struct crew *crew, uint64_t ticket)
+{
+	return ticket <= crew->commit.committed_edits;
 }
 
 bool crew_may_advance(const struct crew *crew)
@@ -46,7 +58,23 @@ static uint8_t state_of(const struct open_record *record)
 	return record->is_suspect ? CHECKPOINT_SUSPECT : CHECKPOINT_OPEN;
 }
 
-/* Merges the open and the failed records. Each held record names its member, which gets it back from the next leader. */
+/* A held record names its member, which gets it back from the next leader. So does one that waits after its link ended. */
+static struct checkpoint_record stored_form(const struct crew *crew, const struct open_record *record)
+{
+	struct checkpoint_record stored = {.offset = record->offset,
+		.holder = record->is_held ? record->member : record->holder,
+		.attempts = record->attempts,
+		.status = record->status,
+		.state = state_of(record)};
+
+	if (open_record_waits(record) && stored.holder == 0 && stored.state == CHECKPOINT_OPEN && crew_stores_0_8(crew)) {
+		stored.state = CHECKPOINT_WAITING;
+		stored.due = ((uint64_t)record->due_date + DUE_STEP - 1) / DUE_STEP * DUE_STEP;
+	}
+	return stored;
+}
+
+/* Merges the open and the failed records. */
 static void list_records(const struct crew *crew, struct checkpoint_records *out)
 {
 	const struct checkpoint_records *failed = &crew->commit.failed;
@@ -57,23 +85,22 @@ static void list_records(const struct crew *crew, struct checkpoint_records *out
 
 		while (at < failed->count && failed->record[at].offset < record->offset)
 			checkpoint_records_add(out, failed->record[at++]);
-		checkpoint_records_add(out,
-			(struct checkpoint_record){.offset = record->offset,
-				.holder = record->is_held ? record->member : record->holder,
-				.attempts = record->attempts,
-				.status = record->status,
-				.state = state_of(record)});
+		checkpoint_records_add(out, stored_form(crew, record));
 	}
 	while (at < failed->count)
 		checkpoint_records_add(out, failed->record[at++]);
 }
 
-static void encode(const struct crew *crew, struct buffer *out)
+/* errors: NULL, or it gets the texts of the records that are still failed. */
+static void encode(const struct crew *crew, struct buffer *out, struct buffer *errors)
 {
 	const struct account *account = crew->account;
 	struct group_checkpoint checkpoint = {.label = bytes_of_text(account->label != NULL ? account->label : ""),
 		.criteria = criteria_bytes(account->criteria),
+		.errors = buffer_bytes(&crew->commit.errors),
+		.receipts = buffer_bytes(&crew->commit.receipts),
 		.mode = account->mode,
+		.is_on_hold = account->is_on_hold,
 		.lessees = buffer_bytes(&account->lessees),
 		.cursor = account->cursor,
 		.exposed = u64_max(account->exposed, crew->commit.next_horizon),
@@ -83,6 +110,10 @@ static void encode(const struct crew *crew, struct buffer *out)
 		.members = crew->workers};
 
 	list_records(crew, &checkpoint.records);
+	if (errors != NULL)
+		checkpoint_select_errors(&checkpoint, errors);
+	if (!crew_stores_0_8(crew))
+		checkpoint.errors = bytes_of(NULL, 0);
 	checkpoint_encode(&checkpoint, out);
 	checkpoint_records_fini(&checkpoint.records);
 }
@@ -94,6 +125,7 @@ static void confirm(struct crew *crew, msec now, struct outbox *out)
 	if (commit->version != commit->next_version)
 		commit->proven_at = commit->encoded_at;
 	commit->lessees = commit->next_lessees;
+	commit->committed_edits = commit->next_edits;
 	commit->version = commit->next_version;
 	commit->horizon = commit->next_horizon;
 	commit->valid_until = commit->encoded_at + CHECKPOINT_AGE_MAX;
@@ -102,21 +134,27 @@ static void confirm(struct crew *crew, msec now, struct outbox *out)
 		crew_feed(crew, now, out);
 }
 
+/* The half that is left when it is renewed still fills the batches of all members. */
 static uint64_t reservation(const struct crew *crew)
 {
 	uint64_t progress = crew->commit.members > 0 ? u64_less(crew->account->cursor, crew->commit.cursor) : 0;
+	uint64_t least = RESERVE_MIN;
 
-	return crew->workers > 0 ? u64_max(RESERVE_MIN, u64_min(progress, RESERVE_MAX / RESERVE_GROWTH) * RESERVE_GROWTH) : 0;
+	LIST_EACH_OF (const struct subscription, worker, member_place, &crew->members)
+		least += worker->runs_batches ? 2 * u64_min(worker->credit.min, CHECKPOINT_RECORDS_MAX) : 0;
+	return crew->workers > 0 ? u64_max(least, u64_min(progress, RESERVE_MAX / RESERVE_GROWTH) * RESERVE_GROWTH) : 0;
 }
 
-/* Encodes the group. If it has changed, or if its leases need a new proof of leadership, that is a new version to commit. */
+/* Encodes the group. If it has changed, or if its leases or an edit need a proof of leadership, that is a version to commit. */
 static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 {
 	struct crew_commit *commit = &crew->commit;
-	struct buffer previous = commit->encoded;
+	struct buffer previous = commit->encoded, errors = {0};
+	bool has_edit = commit->next_edits != commit->edits;
 	bool renews_leases = crew_is_ordered(crew) && crew->workers > 0 && now - commit->proven_at >= MEMBER_LEASE_RENEW_EVERY;
 
 	commit->next_lessees = crew->lessees_added;
+	commit->next_edits = commit->edits;
 	commit->next_horizon = crew->account->cursor + reservation(crew);
 	commit->horizon = u64_min(commit->horizon, commit->next_horizon);
 	commit->cursor = crew->account->cursor;
@@ -124,8 +162,10 @@ static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 	commit->has_new_members = false;
 	commit->encoded_at = commit->due = now;
 	commit->encoded = (struct buffer){0};
-	encode(crew, &commit->encoded);
-	if (!renews_leases && bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
+	encode(crew, &commit->encoded, &errors);
+	buffer_fini(&commit->errors);
+	commit->errors = errors;
+	if (!renews_leases && !has_edit && bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
 		confirm(crew, now, out);
 	else
 		commit->next_version = rng_next(&crew->producer->streams->keys) >> 1 | 1;
@@ -143,6 +183,7 @@ static bool needs_checkpoint(const struct crew *crew, msec now)
 	const struct crew_commit *commit = &crew->commit;
 
 	return now >= commit->due || commit->has_new_members || commit->members != crew->workers ||
+		commit->next_edits != commit->edits ||
 		(crew->workers > 0 && crew->account->cursor > commit->cursor + (commit->horizon - commit->cursor) / 2);
 }
 
@@ -173,11 +214,11 @@ static bool has_uncommitted_changes(const struct crew *crew)
 {
 	struct buffer encoded = {0};
 
-	if (is_in_flight(crew) || crew->commit.members != crew->workers)
+	if (is_in_flight(crew) || crew->commit.members != crew->workers || crew->commit.next_edits != crew->commit.edits)
 		return true;
 	if (crew->workers == 0)
 		return crew->commit.due != MSEC_NEVER;
-	encode(crew, &encoded);
+	encode(crew, &encoded, NULL);
 	bool differs = !bytes_equal(buffer_bytes(&encoded), buffer_bytes(&crew->commit.encoded));
 
 	buffer_fini(&encoded);
@@ -208,7 +249,10 @@ static void restore_record(struct account *account, const struct checkpoint_reco
 {
 	struct open_record *record = account_open(account, stored->offset, bytes_of(NULL, 0));
 
-	record->holder = stored->holder;
+	if (stored->state == CHECKPOINT_WAITING)
+		record->due_date = (msec)u64_min(stored->due, INT64_MAX / 2);
+	else
+		record->holder = stored->holder;
 	record->attempts = stored->attempts;
 	record->status = stored->status;
 	record->is_marked = true;
@@ -225,6 +269,7 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	account->is_group = true;
 	account->name = *name;
 	account->mode = checkpoint->mode;
+	account->is_on_hold = checkpoint->is_on_hold;
 	buffer_append(&account->lessees, checkpoint->lessees);
 	account->cursor = u64_min(checkpoint->cursor, producer->next);
 	account->exposed = u64_min(checkpoint->exposed, producer->next);
@@ -243,6 +288,8 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	account->failed = failed.count;
 	struct crew *crew = crew_restore(producer, now, account);
 	crew->commit.failed = failed;
+	buffer_append(&crew->commit.errors, checkpoint->errors);
+	buffer_append(&crew->commit.receipts, checkpoint->receipts);
 	crew_memory_settle(crew);
 	crew->commit.due = checkpoint->members > 0 || checkpoint->exposed > producer->next ? now + REJOIN_WITHIN : MSEC_NEVER;
 	return crew;

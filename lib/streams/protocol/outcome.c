@@ -173,7 +173,7 @@ static struct group_delay delay_of(const struct crew *crew, msec now)
 {
 	const struct producer *producer = crew->producer;
 	struct group_load load = {.waiting = account_backlog(crew->account, producer->next),
-		.attempts_max = producer->options.tries_max,
+		.attempts_max = crew_policy(crew).attempts,
 		.is_full = crew->account->cursor < producer->next && crew_is_at_limit(crew)};
 
 	LIST_EACH (node, &crew->members)
@@ -196,6 +196,8 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.kept = account_kept(account),
 		.first_needed = account_first_needed(account),
 		.is_paused = crew_is_paused(crew),
+		.is_on_hold = account->is_on_hold,
+		.waiting = account->waiting.count,
 		.lost = account->lost,
 		.damaged = damaged_from(producer, account->cursor),
 		.delay = delay_of(crew, now),

@@ -24,6 +24,7 @@
 #include "streams/ledger/group_delay.h"
 #include "streams/records/record_form.h"
 #include "core/wire/stamp.h"
+#include "core/work/retry_policy.h"
 
 #define BATCH_HEADROOM 64              /* bytes in front of the records in a blob given to producer_write, at least */
 
@@ -43,6 +44,7 @@ struct producer_options {
 	enum slow_policy on_slow;
 	uint64_t buffer;                   /* records in the queue of a full subscriber; not for SLOW_BLOCK */
 	uint64_t tries_max;                /* of a crew at one record, then PRODUCER_GAVE_UP, _BLOCKED or _KEPT; 0: no limit */
+	struct backoff_range backoff;      /* between those attempts; unset: the default */
 	bool wants_answers;                /* only consumers that share the records and answer each are accepted */
 	/*
 	 * The owner stores dead letters: the records of PRODUCER_GAVE_UP and, without `keep`, of PRODUCER_UNDELIVERED. It answers with
@@ -193,6 +195,8 @@ struct group_backlog {
 	uint64_t first_needed;             /* `offset`, or that of an earlier kept record */
 	uint64_t damaged; /* unreadable records that count as lost once the group reaches them */
 	bool is_paused;                    /* an ordered group has lost records, and delivers none until that is dismissed */
+	bool is_on_hold;                   /* an operator has paused it */
+	uint64_t waiting;                  /* of `records`: those that wait for their next attempt */
 	uint64_t members;                  /* connected now */
 	struct group_delay delay;
 	struct id awaited;                 /* the consumer of DELAY_SLOW_CONSUMER */

@@ -78,6 +78,7 @@ static void end_subscription(struct source *source)
 	dedup_log_detach(&source->read->dedup);
 	stamp_drop(&source->stamp);
 	source->about = (struct stream_about){.end = 0};
+	source->policy = (struct retry_policy){.attempts = 0};
 	blob_drop(source->refusal);
 	source->refusal = NULL;
 	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
@@ -404,6 +405,10 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	source->state = SOURCE_SUBSCRIBING;
 	if (source->leaders != NULL)
 		source->consumer->replication = REPLICATION_PERMITTED;
+	if (source_needs_newer_producer(source)) {
+		source_give_up(source, now, source->link->skills != 0 ? ERROR_OLDER_RELEASE : ERROR_UNKNOWN_PEER, out);
+		return;
+	}
 	source_send_request(source, now, out);
 	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 }
@@ -700,6 +705,10 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 		field_survey_merge(&source->consumer->survey, arrival->message->survey);
 		return OK;
 	}
+	if (arrival->message->kind == STREAM_POLICY && source->consumer->options.room > 0) {
+		source->policy = arrival->message->policy;
+		return OK;
+	}
 	if (source_is_repeating_end(source))
 		return take_repeated(source, now, arrival->message, out);
 	switch (arrival->message->kind) {
@@ -752,6 +761,9 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_DESCRIBE:
 	case STREAM_SPARE:
 	case STREAM_GROW:
+	case STREAM_WORK:
+	case STREAM_POLICY:
+	case STREAM_FAILED:
 	case STREAM_ABOUT:
 	case STREAM_FIELDS:
 		break;

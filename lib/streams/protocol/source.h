@@ -81,6 +81,7 @@ struct source {
 	struct read_link *reading;       /* RUNNING, ENDING: the entry for `link`; else NULL */
 	struct stamp stamp;              /* of the last STAMP on this link */
 	struct stream_about about;       /* the last one on this link */
+	struct retry_policy policy;      /* of the last POLICY on this link; zero: none */
 	struct stream_session session;   /* if has_session */
 	bool has_session;                /* SESSION was received on this link */
 	uint64_t again;                  /* records before this offset may have been delivered to another consumer */
@@ -129,6 +130,7 @@ bool source_check_gap(struct source *source, msec now, const struct stream_messa
 void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
 
 /* source_request.c */
+bool source_needs_newer_producer(const struct source *source); /* than the one on its link */
 void source_send_request(const struct source *source, msec now, struct outbox *out);
 bool source_seeks_limit(const struct source *source); /* its next or current link only looks up the offset of LIMIT_AGE */
 

@@ -47,6 +47,8 @@ static void put_slice(struct delivery *delivery, const struct slice *slice)
 	fact->count = slice->count;
 	fact->again = marked_end(source, message);
 	fact->tries = message->kind == STREAM_GIVEN ? message->tries : 0;
+	fact->attempts = fact->tries & UINT32_MAX;
+	fact->policy = source->policy;
 	fact->stamp = stamp_keep(&source->stamp);
 	if (fact->span == message->span) {
 		fact->message = blob_keep(delivery->arrival->blob);

@@ -60,6 +60,9 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_GROW] = 2,
 		[STREAM_FIELDS] = 3,
 		[STREAM_DATE] = 2,
+		[STREAM_WORK] = 4,
+		[STREAM_POLICY] = 3,
+		[STREAM_FAILED] = 7,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -186,6 +189,42 @@ struct blob *stream_wire_grow(uint64_t room_max)
 struct blob *stream_wire_status(uint64_t sequence, uint64_t status)
 {
 	return of_numbers(STREAM_STATUS, (uint64_t[]){sequence, status});
+}
+
+struct blob *stream_wire_work(const struct stream_work *work)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_WORK);
+	group_mode_put_backoff(&out, work->backoff);
+	cbor_put_uint(&out, work->batch);
+	cbor_put_bool(&out, work->rejects);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_policy(const struct retry_policy *policy)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_POLICY);
+	cbor_put_uint(&out, policy->attempts);
+	group_mode_put_backoff(&out, policy->backoff);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_failed(uint64_t sequence, const struct member_failure *failed)
+{
+	const struct work_failure *failure = &failed->failure;
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_FAILED);
+	cbor_put_uint(&out, sequence);
+	cbor_put_uint(&out, failed->scope);
+	cbor_put_uint(&out, failure->status > 0 ? (uint8_t)failure->status : 0);
+	cbor_put_bool(&out, failure->is_rejected);
+	cbor_put_uint(&out, failure->delay == MSEC_NEVER ? 0 : 1 + (uint64_t)msec_max(failure->delay, 0));
+	cbor_put_bytes(&out, work_error_cut(failure->error));
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_since(struct origin from)
@@ -582,6 +621,39 @@ static void decode_lease(struct cbor *in, struct stream_message *message)
 	message->grant.standing.blocked = cbor_uint_up_to(in, UINT32_MAX);
 }
 
+static void decode_failed(struct cbor *in, struct stream_message *message)
+{
+	struct work_failure *failure = &message->failed.failure;
+
+	message->sequence = cbor_uint(in);
+	message->failed.scope = (enum failure_scope)cbor_uint_up_to(in, FAILED_BATCH_REST);
+	failure->status = (int)cbor_uint_up_to(in, UINT8_MAX);
+	failure->is_rejected = cbor_bool(in);
+	failure->delay = (msec)cbor_uint_up_to(in, INT64_MAX) - 1;
+	if (failure->delay < 0)
+		failure->delay = MSEC_NEVER;
+	failure->error = cbor_bytes(in);
+	if (failure->error.size > WORK_ERROR_MAX)
+		cbor_fail(in);
+}
+
+/* WORK, POLICY or FAILED. */
+static void decode_work(struct cbor *in, struct stream_message *message)
+{
+	if (message->kind == STREAM_WORK) {
+		message->work.backoff = group_mode_get_backoff(in);
+		message->work.batch = cbor_uint_up_to(in, UINT32_MAX);
+		message->work.rejects = cbor_bool(in);
+	} else if (message->kind == STREAM_POLICY) {
+		message->policy.attempts = cbor_uint(in);
+		message->policy.backoff = group_mode_get_backoff(in);
+		if (message->policy.attempts == 0 || message->policy.backoff.first == 0)
+			cbor_fail(in);
+	} else {
+		decode_failed(in, message);
+	}
+}
+
 static void decode_of_crew(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_JOIN) {
@@ -750,6 +822,11 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_RENEW:
 	case STREAM_LEASE:
 		decode_of_crew(in, message);
+		break;
+	case STREAM_WORK:
+	case STREAM_POLICY:
+	case STREAM_FAILED:
+		decode_work(in, message);
 		break;
 	case STREAM_OTHERS:
 		decode_others(in, message);

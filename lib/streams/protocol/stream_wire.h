@@ -50,10 +50,14 @@ enum stream_message_kind {
 	STREAM_COMPRESSED = 36,
 	STREAM_GROW = 37,
 	STREAM_FIELDS = 38,
-	STREAM_DATE = 39
+	STREAM_DATE = 39,
+	STREAM_WORK = 40,
+	STREAM_POLICY = 41,
+	STREAM_FAILED = 42
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
+#define STREAM_TRIES_MARKED (UINT64_C(1) << 33)  /* another, only after POLICY: a redelivery without a failed attempt */
 
 /* How a consumer that remembers introduces itself. */
 struct reader_claim {
@@ -82,6 +86,19 @@ struct stream_session {
 	uint64_t limit;            /* the subscription ends before this offset; UINT64_MAX: it has no limit */
 	bool is_restored;          /* the producer's data is older than what the consumer has read */
 };
+
+/* WORK: how a group member runs records. It also shows that the member understands POLICY. */
+struct stream_work {
+	struct backoff_range backoff;   /* that it wants for its group; may be unset */
+	uint64_t batch;                 /* as in struct consumer_options */
+	bool rejects;
+};
+
+/* Whether version 0.7 would do something else than the member wants. */
+static inline bool stream_work_needs_0_8(const struct stream_work *work)
+{
+	return work->backoff.first != 0 || work->batch > 0 || work->rejects;
+}
 
 /* An item of RENEW: key [8], offset [8], has_succeeded [1]. The numbers are big-endian. */
 #define STREAM_CARRIED_SIZE 17
@@ -145,6 +162,11 @@ struct stream_message {
 	struct group_mode mode;    /* MODE */
 	struct lease_grant grant;  /* LEASE; RENEW: only `from` */
 	struct bytes carried;      /* RENEW; borrowed */
+	union {
+		struct stream_work work;         /* WORK */
+		struct retry_policy policy;      /* POLICY: without unset parts */
+		struct member_failure failed;    /* FAILED, which also has `sequence` */
+	};
 };
 
 /* Each returns a new blob. */
@@ -153,6 +175,9 @@ struct blob *stream_wire_given(uint64_t sequence, uint64_t count, uint64_t tries
 struct blob *stream_wire_compressed(uint64_t sequence, uint64_t count, struct bytes records); /* its fields are those of BATCH */
 struct blob *stream_wire_done(uint64_t sequence, enum task_outcome outcome);
 struct blob *stream_wire_status(uint64_t sequence, uint64_t status);
+struct blob *stream_wire_work(const struct stream_work *work);
+struct blob *stream_wire_policy(const struct retry_policy *policy);
+struct blob *stream_wire_failed(uint64_t sequence, const struct member_failure *failed);
 struct blob *stream_wire_ask(void);
 struct blob *stream_wire_grow(uint64_t room_max);
 struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes part);

@@ -128,6 +128,12 @@ static void take_intro(struct wish *wish, msec now, const struct stream_intro *i
 		memcpy(wish->label, intro->label.data, intro->label.size);
 }
 
+static void take_work(struct wish *wish, const struct stream_work *work)
+{
+	wish->has_work = true;
+	wish->work = *work;
+}
+
 static bool may(const struct stream_link *link, enum access_verb verb, const char *name)
 {
 	return host_may(link->certificate, verb, &(struct access_target){"stream", name ? name : ""});
@@ -157,6 +163,8 @@ static bool take_preamble(struct stream_link *link, msec now, const struct strea
 		wish->room_max = message->room;
 	else if (message->kind == STREAM_MODE && wish->has_intro)
 		wish->mode = message->mode;
+	else if (message->kind == STREAM_WORK && wish->has_intro && !wish->has_work)
+		take_work(wish, &message->work);
 	else if (message->kind == STREAM_PEEK && wish->has_intro && !wish->peeks)
 		wish->peeks = true;
 	else
@@ -176,6 +184,7 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 	wish.name = message->name;
 	wish.room = message->room;
 	wish.answers = message->answers;
+	wish.mode.retry.backoff = wish.work.backoff;
 	if (link->seeks != NULL || link->is_held)
 		return ERROR_MALFORMED;
 	if (take_preamble(link, now, message))
@@ -225,6 +234,7 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 	} else if (link->role != LINK_CLOSED) {   /* else the consumer changed its mind during the dial */
 		ASSERT(link->role == LINK_SOURCE && id_equal(&link->peer, &opened->peer));
 		link->certificate = opened->certificate;
+		link->skills = opened->skills;
 		if (may(link, link->source->leaders != NULL ? ACCESS_SERVE : ACCESS_WRITE, link->source->consumer->options.name))
 			source_linked(link->source, now, out);
 		else

@@ -67,7 +67,9 @@ struct wish {
 	bool answers;                          /* JOIN */
 	struct origin from;                    /* SINCE */
 	msec date;                             /* DATE; 0: none */
-	struct group_mode mode;                /* MODE */
+	struct group_mode mode;                /* MODE, with the backoff of WORK */
+	bool has_work;
+	struct stream_work work;               /* WORK */
 	bool has_intro;
 	struct stream_intro intro;             /* without its label, */
 	char label[ENTRY_NAME_MAX + 1];        /* which is here */
@@ -85,7 +87,7 @@ struct stream_link {
 	struct id peer;
 	bool wants_about;                      /* the consumer has sent DESCRIBE */
 	const struct host_certificate *certificate;   /* of the peer; see struct link */
-	uint64_t skills;                       /* of a peer that opened the link */
+	uint64_t skills;                       /* of the peer; 0: unknown */
 	enum link_role role;
 	struct stream_timer timer;             /* GUEST: has to speak; REFUSED: has to hear; WAITING, SUBSCRIBER: is allowed */
 	struct producer *waits_for;            /* WAITING */
@@ -107,6 +109,11 @@ struct stream_link {
 static inline bool stream_link_has_extensions(const struct stream_link *link)
 {
 	return (link->skills & SKILLS_OF_0_7) == SKILLS_OF_0_7;
+}
+
+static inline bool stream_link_has_0_8(const struct stream_link *link)
+{
+	return (link->skills & SKILL_V0_8) != 0;
 }
 
 /* ---- facts: struct streams_fact ---- */
@@ -298,6 +305,9 @@ struct subscription {
 	bool is_busy;                          /* it gave one back, and has not asked since */
 	struct lessee *lessee;                 /* only in an ordered group */
 	struct breaker breaker;
+	bool has_work;                         /* it has sent WORK, so it gets POLICY */
+	bool runs_batches;
+	struct retry_policy policy;            /* in the last POLICY */
 	msec retry_due;                        /* of the record that it has failed last; 0: it has finished one since */
 	uint64_t awaited_probe;                /* see crew_delay_successor; 0: none was sent for it */
 	enum group_progress progress;          /* as that function has last reported it */
@@ -531,6 +541,10 @@ struct crew_commit {
 	uint64_t lessees, next_lessees;        /* crew.lessees_added in that checkpoint, and in the last one taken */
 	msec due;                              /* of the next checkpoint, or of resending the one in flight */
 	struct checkpoint_records failed;      /* they have used up their attempts, and are not open in the account */
+	struct buffer errors;                  /* see failure_texts.h; each checkpoint prunes them */
+	struct buffer receipts;                /* as in struct group_checkpoint */
+	uint64_t edits;                        /* calls of crew_note_edit */
+	uint64_t next_edits, committed_edits;  /* of these: in the last checkpoint taken, and in the committed one */
 };
 
 struct crew {
@@ -543,9 +557,9 @@ struct crew {
 	struct account *account;
 	/* Each open record of the account is held by a member, is in account->keys, or is in one of these lists: */
 	struct list unloaded;                  /* after a restart: to be read from the disk, by offset */
-	struct list ready;                     /* to be given, by offset */
+	struct list ready;                     /* to be given, by offset, apart from a backlog of retries */
 	struct list suspects;                  /* the same, but each to a member that holds nothing else */
-	struct list resting;                   /* failed, by the time of the next attempt */
+	struct list resting;                   /* loaded, and in account->waiting; in no order */
 	struct list dead;                      /* failed for good; the owner has not stored the dead letter yet. By ticket */
 	struct list blocked;                   /* with BLOCK_ACTIVE */
 	struct number_table lessees;           /* struct lessee, by the member's key; see consumer_group_leases.c */
@@ -585,6 +599,12 @@ static inline bool crew_keeps_failed(const struct crew *crew)
 	const struct producer *producer = crew->producer;
 
 	return producer->past != NULL && !producer->options.is_leader && !producer->options.tell_undelivered && !crew_is_ordered(crew);
+}
+
+/* Whether the group's checkpoints may have the format of version 0.8. */
+static inline bool crew_stores_0_8(const struct crew *crew)
+{
+	return (crew->producer->storable & SKILL_V0_8) != 0;
 }
 
 /* The keys of lost records are unknown, so no key may continue. */
@@ -646,8 +666,9 @@ void crews_report_expired(struct producer *producer);          /* those that cre
 size_t crew_member_memory(const struct subscription *worker);  /* bytes that its records in flight take at the producer */
 void crew_feed(struct crew *crew, msec now, struct outbox *out);               /* gives what there is to who has room */
 void crews_feed(struct producer *producer, msec now, struct outbox *out);
-void crew_make_ready(struct crew *crew, struct open_record *record);           /* or dead-letters it, at the retry limit */
+void crew_make_ready(struct crew *crew, struct open_record *record);           /* unless it waits, or has failed for good */
 bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done); /* false: it does not hold that record */
+bool crew_hear_failure(struct subscription *worker, msec now, const struct stream_message *failed); /* false: likewise */
 bool crew_answer(const struct subscription *worker, const struct stream_message *answer); /* false: as crew_hear */
 void crew_note_status(struct subscription *worker, const struct stream_message *status);
 void crew_take(struct subscription *worker, msec now, struct given_count given); /* the first so many that it was given are done */
@@ -669,6 +690,11 @@ static inline bool crew_has_spare_memory(const struct crew *crew)
 }
 
 /* consumer_group_failures.c */
+struct retry_policy crew_policy(const struct crew *crew);      /* without unset parts */
+void crew_delay(struct crew *crew, msec now, struct open_record *record, msec delay); /* its next attempt */
+void crew_restore_delay(struct crew *crew, msec now, struct open_record *record); /* from its due_date */
+void crew_wake(struct crew *crew, msec now);                   /* makes the waiting records ready that are due */
+uint64_t crew_end_waits(struct crew *crew, struct range offsets); /* likewise before their time; returns their number */
 void crew_block(struct crew *crew, struct open_record *record); /* it is in no list */
 struct group_standing crew_standing(const struct crew *crew);  /* of an ordered group */
 /* Until when a new member with one slot must wait, to get the record at which its predecessor has stopped; 0: it need not. */
@@ -697,6 +723,9 @@ void leader_note_served(struct producer *producer, const struct wish *wish);
 bool leader_was_rolled_back(const struct producer *producer, const struct wish *wish); /* since this consumer has read */
 bool leader_has_room_for_group(const struct producer *producer);
 void crew_note_failed(struct crew *crew, struct open_record *record); /* frees it */
+/* After an operator's change: the group delivers nothing until a checkpoint with that change is committed. Returns a ticket. */
+uint64_t crew_note_edit(struct crew *crew);
+bool crew_has_committed_edit(const struct crew *crew, uint64_t ticket);
 /* These two are always true without options.is_leader. */
 bool crew_is_committed(const struct crew *crew, msec now);     /* recently enough to get records */
 bool crew_may_advance(const struct crew *crew);                /* its cursor */

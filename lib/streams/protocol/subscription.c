@@ -498,10 +498,12 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 		crew_note_status(worker, message);
 	else if (message->kind == STREAM_ANSWER && worker->producer->options.wants_answers)
 		return crew_answer(worker, message) ? OK : ERROR_MALFORMED;
-	else if (message->kind != STREAM_DONE || !crew_hear(worker, now, message))
+	else if (message->kind == STREAM_FAILED ? !crew_hear_failure(worker, now, message)
+						: message->kind != STREAM_DONE || !crew_hear(worker, now, message))
 		return ERROR_MALFORMED;
-	/* A member with a long queue can wait for the next tick, which refills it with one message for many results. */
-	if (message->kind == STREAM_DONE && worker->held_count >= REFILL_LATER_FROM && !crew_is_ordered(crew))
+	/* A member with batches or a long queue can wait for the next tick, which refills it with one message for many results. */
+	if ((message->kind == STREAM_DONE || message->kind == STREAM_FAILED) &&
+		(worker->runs_batches || (worker->held_count >= REFILL_LATER_FROM && !crew_is_ordered(crew))))
 		stream_timer_set(worker->producer->streams, &crew->timer, now);
 	else
 		crew_feed(crew, now, out);

@@ -16,7 +16,7 @@
 
 static bool is_same(const struct group_mode *a, const struct group_mode *b)
 {
-	return group_mode_has_same_order(a, b) && a->attempts == b->attempts;
+	return group_mode_has_same_order(a, b) && a->retry.attempts == b->retry.attempts;
 }
 
 /* The offset of each open record is also its enum record_block. */
@@ -48,7 +48,7 @@ static void store_ledger(const struct group_mode *mode, struct bytes lessees, st
 
 static void a_ledger_keeps_the_mode_and_the_blocks_with_a_field_of_any_length(void **state)
 {
-	struct group_mode mode = {ORDER_BY_KEY, .attempts = UINT32_MAX};
+	struct group_mode mode = {ORDER_BY_KEY, .retry.attempts = RETRY_UNLIMITED};
 	struct ledger ledger;
 
 	(void)state;
@@ -100,8 +100,8 @@ static void the_lessees_are_unknown_after_a_crash_or_if_there_are_too_many(void 
 
 static void a_checkpoint_keeps_the_mode_and_needs_the_gate_unless_that_is_the_default(void **state)
 {
-	static const struct group_mode mode[] = {{.order = ORDER_NONE}, {.attempts = 3}, {.order = ORDER_TOTAL},
-		{ORDER_BY_KEY, 2, "a.b"}};
+	static const struct group_mode mode[] = {{.order = ORDER_NONE}, {.retry.attempts = 3}, {.order = ORDER_TOTAL},
+		{ORDER_BY_KEY, {.attempts = 2}, "a.b"}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof mode / sizeof mode[0]; i++) {
@@ -121,7 +121,7 @@ static void a_checkpoint_keeps_the_mode_and_needs_the_gate_unless_that_is_the_de
 
 static void a_checkpoint_with_an_impossible_mode_is_malformed(void **state)
 {
-	const struct group_checkpoint wrong[] = {{.mode = {.order = ORDER_BY_KEY}}, {.mode = {ORDER_TOTAL, 0, "k"}},
+	const struct group_checkpoint wrong[] = {{.mode = {.order = ORDER_BY_KEY}}, {.mode = {ORDER_TOTAL, .field = "k"}},
 		{.mode = {.order = ORDER_TOTAL}, .lessees = bytes_of_text("short")}};
 
 	(void)state;
@@ -137,7 +137,7 @@ static void a_checkpoint_with_an_impossible_mode_is_malformed(void **state)
 
 static void a_byte_order_mark_does_not_change_the_key(void **state)
 {
-	const struct group_mode mode = {ORDER_BY_KEY, 0, "k"};
+	const struct group_mode mode = {ORDER_BY_KEY, .field = "k"};
 
 	(void)state;
 	assert_int_equal(group_mode_key(&mode, bytes_of_text("\xef\xbb\xbf{\"k\":1}\r")),

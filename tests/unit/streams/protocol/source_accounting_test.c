@@ -338,8 +338,7 @@ static void a_member_runs_no_command_twice_after_a_restart(void **state)
 	expect_batch(&a, 2, 1);
 	expect_batch(&a, 5, 1);
 	no_fact(&a);
-	consumer_status(a.streams, old, 4, 3, &a.out);
-	consumer_done(a.streams, old, 4, TASK_FAILED, &a.out);
+	consumer_fail(a.streams, old, 4, &(struct member_failure){.failure = WORK_FAILURE(3)}, &a.out);
 	consumer_done(a.streams, old, 3, TASK_NOT_STARTED, &a.out);
 	consumer_ask(a.streams, old, &a.out);
 	assert_int_equal(sent(&a, link, STREAM_STATUS).status, 3);
@@ -358,7 +357,6 @@ static void a_result_is_not_sent_for_a_record_that_the_new_link_does_not_hold(vo
 	assign(&a, old, (struct range){0, 1}, 0);
 	expect_batch(&a, 0, 1);
 	link = restart(&a, old, &group);
-	consumer_status(a.streams, old, 0, 3, &a.out);
 	consumer_done(a.streams, old, 0, TASK_DONE, &a.out);
 	nothing_sent(&a);
 	assign(&a, link, (struct range){0, 1}, 1);

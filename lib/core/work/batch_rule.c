@@ -18,13 +18,13 @@ bool batch_would_split(const struct batch_options *options, struct bytes record)
 }
 
 /* The limits must be equal, so that a new record does not share the fate of one that has failed before. */
-static bool may_join(const struct batch *batch, const struct batch_record *record)
+static bool may_join(const struct work_batch *batch, const struct batch_record *record)
 {
 	return !batch->is_full && record->limit == batch->limit && record->size <= BATCH_BYTES_MAX - batch->size &&
 		(!record->has_key || number_table_get(&batch->keys, record->key) == NULL);
 }
 
-bool batch_add(struct batch *batch, const struct batch_record *record)
+bool batch_add(struct work_batch *batch, const struct batch_record *record)
 {
 	if (batch->count > 0 && !may_join(batch, record)) {
 		batch->is_full = true;
@@ -39,13 +39,13 @@ bool batch_add(struct batch *batch, const struct batch_record *record)
 	return true;
 }
 
-void batch_fini(struct batch *batch)
+void batch_fini(struct work_batch *batch)
 {
 	number_table_fini(&batch->keys);
-	*batch = (struct batch){.count = 0};
+	*batch = (struct work_batch){.count = 0};
 }
 
-msec batch_start_at(const struct batch *batch, const struct batch_options *options, msec first_at)
+msec batch_start_at(const struct work_batch *batch, const struct batch_options *options, msec first_at)
 {
 	return batch->is_full ? 0 : msec_after(first_at, options->wait);
 }

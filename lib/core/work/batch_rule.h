@@ -28,7 +28,7 @@ struct batch_record {
 	uint64_t key; /* a hash of its order key */
 };
 
-struct batch { /* starts zeroed; the caller may read `count` and `is_full` */
+struct work_batch { /* starts zeroed; the caller may read `count` and `is_full` */
 	uint64_t count;
 	bool is_full; /* it takes no further record */
 	uint64_t limit;
@@ -46,10 +46,10 @@ uint64_t batch_limit(uint64_t size, uint64_t attempts_used, uint64_t attempts_ma
 bool batch_would_split(const struct batch_options *options, struct bytes record);
 
 /* Returns false if the record cannot join; the batch is then full. An empty batch takes any record. */
-bool batch_add(struct batch *batch, const struct batch_record *record);
-void batch_fini(struct batch *batch); /* it is then empty, and can be used again */
+bool batch_add(struct work_batch *batch, const struct batch_record *record);
+void batch_fini(struct work_batch *batch); /* it is then empty, and can be used again */
 /* Returns when the batch starts; 0: now. first_at: when its first record arrived. */
-msec batch_start_at(const struct batch *batch, const struct batch_options *options, msec first_at);
+msec batch_start_at(const struct work_batch *batch, const struct batch_options *options, msec first_at);
 
 /* Returns the failure of each of the `count` records of a failed run. The worker's breaker counts the run once. */
 struct work_failure batch_failure(struct work_failure failure, uint64_t count);

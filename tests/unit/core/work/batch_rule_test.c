@@ -28,7 +28,7 @@ static void make_ready(struct world *world, uint64_t record)
 /* The batch may start before it is full. Returns the number of its records. */
 static size_t form(struct world *world, uint64_t records[RECORDS_MAX])
 {
-	struct batch batch = {0};
+	struct work_batch batch = {0};
 	const uint64_t *next;
 	size_t count = 0;
 
@@ -107,7 +107,7 @@ static void each_attempt_halves_the_batch_and_the_last_runs_alone(void **state)
 
 static uint64_t count_of(struct batch_record first, struct batch_record second)
 {
-	struct batch batch = {0};
+	struct work_batch batch = {0};
 
 	assert_true(batch_add(&batch, &first));
 	if (!batch_add(&batch, &second))
@@ -133,7 +133,7 @@ static void a_batch_ends_at_its_bytes_a_repeated_key_or_another_limit(void **sta
 
 static void a_batch_that_is_not_full_waits(void **state)
 {
-	struct batch batch = {0};
+	struct work_batch batch = {0};
 
 	(void)state;
 	assert_true(batch_add(&batch, &(struct batch_record){.limit = 2}));

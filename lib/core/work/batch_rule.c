@@ -24,7 +24,7 @@ static bool may_join(const struct work_batch *batch, const struct batch_record *
 		(!record->has_key || number_table_get(&batch->keys, record->key) == NULL);
 }
 
-bool batch_add(struct work_batch *batch, const struct batch_record *record)
+bool batch_join(struct work_batch *batch, const struct batch_record *record)
 {
 	if (batch->count > 0 && !may_join(batch, record)) {
 		batch->is_full = true;

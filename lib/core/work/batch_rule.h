@@ -46,7 +46,7 @@ uint64_t batch_limit(uint64_t size, uint64_t attempts_used, uint64_t attempts_ma
 bool batch_would_split(const struct batch_options *options, struct bytes record);
 
 /* Returns false if the record cannot join; the batch is then full. An empty batch takes any record. */
-bool batch_add(struct work_batch *batch, const struct batch_record *record);
+bool batch_join(struct work_batch *batch, const struct batch_record *record);
 void batch_fini(struct work_batch *batch); /* it is then empty, and can be used again */
 /* Returns when the batch starts; 0: now. first_at: when its first record arrived. */
 msec batch_start_at(const struct work_batch *batch, const struct batch_options *options, msec first_at);

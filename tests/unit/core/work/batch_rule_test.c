@@ -35,7 +35,7 @@ static size_t form(struct world *world, uint64_t records[RECORDS_MAX])
 	while ((next = queue_first(&world->ready, sizeof *next)) != NULL && (count == 0 || rng_below(&world->rng, 64) > 0)) {
 		struct batch_record record = {.limit = batch_limit(world->size, world->used[*next], world->policy.attempts)};
 
-		if (!batch_add(&batch, &record))
+		if (!batch_join(&batch, &record))
 			break;
 		assert_true(queue_take(&world->ready, &records[count++], sizeof *next));
 	}
@@ -109,8 +109,8 @@ static uint64_t count_of(struct batch_record first, struct batch_record second)
 {
 	struct work_batch batch = {0};
 
-	assert_true(batch_add(&batch, &first));
-	if (!batch_add(&batch, &second))
+	assert_true(batch_join(&batch, &first));
+	if (!batch_join(&batch, &second))
 		assert_int_equal(batch_start_at(&batch, &(struct batch_options){.wait = 1000}, 5), 0);
 	uint64_t count = batch.count;
 
@@ -136,9 +136,9 @@ static void a_batch_that_is_not_full_waits(void **state)
 	struct work_batch batch = {0};
 
 	(void)state;
-	assert_true(batch_add(&batch, &(struct batch_record){.limit = 2}));
+	assert_true(batch_join(&batch, &(struct batch_record){.limit = 2}));
 	assert_int_equal(batch_start_at(&batch, &(struct batch_options){.wait = 1000}, 5), 1005);
-	assert_true(batch_add(&batch, &(struct batch_record){.limit = 2}));
+	assert_true(batch_join(&batch, &(struct batch_record){.limit = 2}));
 	assert_int_equal(batch_start_at(&batch, &(struct batch_options){.wait = 1000}, 5), 0);
 	batch_fini(&batch);
 }

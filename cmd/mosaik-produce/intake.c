@@ -243,16 +243,24 @@ bool intake_is_exhausted(struct record_intake *intake)
 	return intake->has_ended;
 }
 
+static enum input_extent extent_of(const struct record_intake *intake)
+{
+	if (!intake->input)
+		return EXTENT_ENDLESS;
+	if (!input_is_at_end(intake->input))
+		return EXTENT_OPEN;
+	return lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0 ? EXTENT_FILE_END : EXTENT_PIPE_END;
+}
+
 void intake_stop(struct record_intake *intake, msec now)
 {
 	const struct produce_settings *settings = intake->settings;
 
-	if (!intake->input) {
+	if (!intake->input && !settings->collect && settings->files.count == 0) {
 		intake->has_ended |= !intake->is_routed;
 		return;
 	}
-	enum input_extent end = lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0 ? EXTENT_FILE_END : EXTENT_PIPE_END;
-	enum publisher_fed fed = publisher_judge_stop(settings->form, input_is_at_end(intake->input) ? end : EXTENT_OPEN);
+	enum publisher_fed fed = publisher_judge_stop(settings->form, extent_of(intake));
 
 	intake->is_cut = fed != PUBLISHER_FED_ALL;
 	if (intake->is_cut && settings->form == RECORD_FORM_RAW && intake->has_read && (settings->data || settings->replicated))

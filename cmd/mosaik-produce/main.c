@@ -443,16 +443,6 @@ static msec deadline(void *self)
 	return msec_min(due, produce->progress.due);
 }
 
-/* Followed files count as complete if all of their lines were read. A collector cannot know what its sources still have. */
-static void stop_input(struct produce *produce, msec now)
-{
-	intake_stop(&produce->intake, now);
-	if (produce->settings.files.count > 0)
-		produce->intake.is_cut = file_input_backlog(&produce->file_input).bytes > 0;
-	else if (produce->settings.collect)
-		produce->intake.is_cut = true;
-}
-
 static void on_signal(void *self, int number)
 {
 	struct produce *produce = self;
@@ -472,7 +462,7 @@ static void on_signal(void *self, int number)
 	if (!publisher_stop(&produce->publisher, now, produce->session->deadline))
 		leave(produce, now, produce->publisher.cause);
 	else if (produce->publisher.phase == PUBLISHER_WAITING || produce->publisher.phase == PUBLISHER_RUNNING)
-		stop_input(produce, now);
+		intake_stop(&produce->intake, now);
 }
 
 const struct program produce_program = {turn, deadline, on_signal};

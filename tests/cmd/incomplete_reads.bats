@@ -198,9 +198,9 @@ both_are_read() { [ "$(mosaik-consume --from begin --to end --min-producers 2 s 
 	[ "$exit_status" = 74 ]
 }
 
-@test "neither does one that has not read all lines of a followed file" {
-	seq 100000 >app.log
-	background mosaik-produce --data spool --file app.log --rate 20/s s 2>producer.err
+@test "neither does one that follows a file, even if it has read every complete line" {
+	printf '1\nincomplete' >app.log
+	background mosaik-produce --data spool --file app.log s 2>producer.err
 	producer=$pid
 	background mosaik-consume -e s >out 2>consumer.err
 	eventually grep -x 1 out

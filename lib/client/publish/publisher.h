@@ -50,7 +50,12 @@ enum publisher_fed {
 	PUBLISHER_FED_CUT /* the same, but a stop came before the end of the input, so the stream gets no end record */
 };
 
-enum input_extent { EXTENT_OPEN, EXTENT_PIPE_END, EXTENT_FILE_END };
+enum input_extent {
+	EXTENT_OPEN,
+	EXTENT_PIPE_END,
+	EXTENT_FILE_END,
+	EXTENT_ENDLESS /* followed files, or a collected stream: more may be waiting at any time */
+};
 
 /* What a signal makes of an input. PUBLISHER_FED_SOME: the current record may still be completed. The same signal may have
  * ended the writer of a pipe, so only the end of a file completes the input. */
@@ -58,8 +63,8 @@ static inline enum publisher_fed publisher_judge_stop(enum record_form form, enu
 {
 	if (extent == EXTENT_FILE_END)
 		return PUBLISHER_FED_ALL;
-	return extent == EXTENT_PIPE_END || form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE ? PUBLISHER_FED_CUT
-												 : PUBLISHER_FED_SOME;
+	return extent != EXTENT_OPEN || form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE ? PUBLISHER_FED_CUT
+											     : PUBLISHER_FED_SOME;
 }
 
 enum publisher_event {

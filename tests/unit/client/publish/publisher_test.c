@@ -152,6 +152,7 @@ static void a_signal_cuts_a_byte_stream_unless_its_file_was_read_to_the_end(void
 
 		assert_int_equal(publisher_judge_stop(form, EXTENT_OPEN), is_bytes ? PUBLISHER_FED_CUT : PUBLISHER_FED_SOME);
 		assert_int_equal(publisher_judge_stop(form, EXTENT_PIPE_END), PUBLISHER_FED_CUT);
+		assert_int_equal(publisher_judge_stop(form, EXTENT_ENDLESS), PUBLISHER_FED_CUT);
 		assert_int_equal(publisher_judge_stop(form, EXTENT_FILE_END), PUBLISHER_FED_ALL);
 	}
 }

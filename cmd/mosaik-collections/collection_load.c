@@ -1,6 +1,6 @@
 /*
  * collection_load.c - loads entries from stdin into a store (collection_input.h). They replace existing entries; a vec appends
- * them, and a pqueue treats them as `push` does. `put STORE -` is an alias. `add`, `rm` and `del STORE -` work the same way,
+ * them, and a pqueue refuses a key that it has. `put STORE -` is an alias. `add`, `rm` and `del STORE -` work the same way,
  * but each record is a key, written as on the command line.
  *
  *     lines -> entries -> batches of BATCH_BYTES -> commands, pipelined up to the member's limit -> results
@@ -19,7 +19,6 @@
 #include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/collection_input.h"
-#include "core/wire/skill.h"
 #include "stores/collections/cell_wire.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
@@ -57,7 +56,7 @@ struct loader {
 	batch_encoder *encode;
 	struct write_pipeline pipeline;
 	uint64_t refused;            /* entries that a full queue rejected */
-	uint64_t differing;          /* jobs whose keys are in the queue with other values */
+	uint64_t present;            /* jobs that were not stored because the queue has their keys, without --if-absent */
 	unsigned conditions;         /* enum pqueue_condition */
 	uint64_t leased;             /* keys that were skipped */
 	struct entry_state state;    /* of the entry in `part` */
@@ -267,9 +266,10 @@ static void count_jobs(struct loader *loader, uint64_t sent, const struct result
 	struct pqueue_report pushed = {.stored = result->count};
 
 	(void)pqueue_report_read(result, &pushed);
-	loader->differing += pushed.differing;
-	if (pushed.stored + pushed.skipped + pushed.differing < sent)
-		loader->refused += sent - pushed.stored - pushed.skipped - pushed.differing;
+	if (!loader->invocation->settings->push.if_absent)
+		loader->present += pushed.skipped;
+	if (pushed.stored + pushed.skipped < sent)
+		loader->refused += sent - pushed.stored - pushed.skipped;
 	job_report_refusals(&loader->shape, result);
 	job_report_evictions(&loader->shape, result);
 }
@@ -315,26 +315,6 @@ static int await_leader(struct remote *remote)
 	return error == OK ? EXIT_YES : remote_outcome(remote, error);
 }
 
-/* Until the upgrade from 0.7 has ended, a queue refuses PQUEUE_ABSENT_OR_EQUAL. A push without jobs finds that out. */
-static int compare_jobs(struct loader *loader)
-{
-	struct buffer nothing = {0}, probe = {0};
-	struct client_fact answer;
-	enum error error;
-
-	if (!remote_has_capabilities(loader->remote, SKILL_V0_8))
-		return EXIT_YES;
-	pqueue_push_many(&nothing, bytes_of(NULL, 0));
-	pqueue_push_with(&probe, PQUEUE_ABSENT_OR_EQUAL, buffer_bytes(&nothing));
-	error = remote_ask(loader->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&probe)},
-		&answer);
-	buffer_fini(&nothing);
-	buffer_fini(&probe);
-	if (error == OK)
-		loader->conditions |= PQUEUE_ABSENT_OR_EQUAL;
-	return error == OK || error == ERROR_OLDER_MEMBER ? EXIT_YES : remote_outcome(loader->remote, error);
-}
-
 static int load(struct loader *loader)
 {
 	struct write_pipeline *pipeline = &loader->pipeline;
@@ -374,7 +354,7 @@ static void put_range(const struct loader *loader, const struct write_range *ran
 		range->first, range->last, (loader->removes ? removed : stored)[range->outcome],
 		collection_kind_name(loader->shape.kind), loader->invocation->store);
 	buffer_append(text, bytes_of_text(clause));
-	if (range->outcome == WRITE_STORED && loader->refused + loader->differing > 0)
+	if (range->outcome == WRITE_STORED && loader->refused + loader->present > 0)
 		buffer_append(text, bytes_of_text(", except those that the queue refused"));
 }
 
@@ -414,11 +394,11 @@ static int report_result(const struct loader *loader, int status)
 	if (loader->leased > 0)
 		warn("skipped %" PRIu64 " key%s written with --while: a lease cannot be loaded", loader->leased,
 			loader->leased == 1 ? "" : "s");
-	if (loader->differing > 0)
+	if (loader->present > 0)
 		report("exists", NULL,
-			"%" PRIu64 " entries were not stored: jobs with their keys have other values; "
-			"use --replace to overwrite them, or 'add' for unique keys",
-			loader->differing);
+			"%" PRIu64 " entries were not stored: the queue has jobs with their keys; use 'add' for new keys, "
+			"--if-absent to skip them, or --replace to overwrite those jobs",
+			loader->present);
 	if (loader->refused > 0)
 		report("full", NULL, "%" PRIu64 " entries were not stored: the queue is full", loader->refused);
 	if (status != EXIT_YES) {
@@ -427,7 +407,7 @@ static int report_result(const struct loader *loader, int status)
 	}
 	if (loader->refused > 0)
 		collection_explain_full(loader->remote, settings, &loader->shape, loader->refused);
-	return loader->refused + loader->differing > 0 ? EXIT_NO : EXIT_YES;
+	return loader->refused + loader->present > 0 ? EXIT_NO : EXIT_YES;
 }
 
 int collection_load_run(const struct collection_invocation *invocation)
@@ -449,11 +429,9 @@ int collection_load_run(const struct collection_invocation *invocation)
 	loader.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &loader.shape);
 	status = await_leader(loader.remote);
-	if (status == EXIT_YES && invocation->kind == COLLECTION_PQUEUE && !loader.removes) {
-		loader.conditions = verb_conditions(&options);
-		if (!settings->push.replace && !settings->push.if_absent)
-			status = compare_jobs(&loader);
-	}
+	/* Even an equal job may be another one, because two queues can generate the same key. */
+	if (invocation->kind == COLLECTION_PQUEUE && !loader.removes)
+		loader.conditions = verb_conditions(&options) | (settings->push.replace ? 0u : PQUEUE_IF_ABSENT);
 	if (status == EXIT_YES) {
 		loader.input = collection_input_open(
 			&(struct collection_input_options){.loop = runtime_loop(remote_runtime(loader.remote)),

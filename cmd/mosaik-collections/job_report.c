@@ -42,8 +42,7 @@ void job_report_refusals(const struct collection_shape *shape, const struct resu
 	(void)pqueue_report_read(result, &report);
 	for (uint64_t i = 0; sequence_next(&report.names, &key); i++)
 		if (i >= report.evicted)
-			warn_of_job(report.differing > 0 ? "refused" : "the queue is full: refused", shape->type[PART_KEY],
-				key);
+			warn_of_job("the queue is full: refused", shape->type[PART_KEY], key);
 }
 
 void job_report_answer(const struct verb_call *call, struct bytes answer)

@@ -212,7 +212,7 @@ is_restored() { shows "$1" "$2" "$2" "${edited:-$shown}"; }
 	seq 9 | sed 's/.*/1\t&\tjob/' >queued
 	run -1 --separate-stderr mosaik pqueue load -- -jobs <queued
 	advised "$stderr"
-	mosaik pqueue load -- -jobs <queued
+	mosaik pqueue load --if-absent -- -jobs <queued
 	mosaik pqueue edit --capacity 1 -- -jobs
 	run -1 --separate-stderr mosaik pqueue push -- -jobs 1 new job
 	[[ $stderr != *--evict* ]]

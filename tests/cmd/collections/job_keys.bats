@@ -49,6 +49,24 @@ check_commands() {
 	mosaik-pqueue clear q
 }
 
+# Two queues can generate the same key, so even an equal job may be another one.
+check_load() {
+	mosaik-pqueue push q 5 ann invoice
+	for verb in 'load q' 'push q -'; do
+		read -ra words <<<"$verb"
+		run -1 mosaik-pqueue "${words[@]}" <<<$'1\tann\tother\n2\tbob\tx\n3\tbob\ty'
+		[[ $output == *'error[exists]: 2 entries were not stored'*--replace* && $output != *full* ]]
+		prints $'2\tbob\tx\n5\tann\tinvoice' mosaik-pqueue ls q
+		mosaik-pqueue rm q bob
+	done
+	mosaik-pqueue dump q >saved
+	run -1 mosaik-pqueue load q <saved
+	mosaik-pqueue load q --if-absent <saved
+	mosaik-pqueue load q --replace <<<$'1\tann\tother'
+	prints $'1\tann\tother' mosaik-pqueue ls q
+	mosaik-pqueue clear q
+}
+
 check_gateway() {
 	post 200 pqueue/q/push '{"priority":5,"key":"bob","value":"a"}' ''
 	post 409 pqueue/q/push '{"priority":1,"key":"bob","value":"b"}' '*"error":"exists"*replace*"applied":"no"}'
@@ -70,8 +88,9 @@ check_lines() {
 	prints $'line 2 \nline 9 ' eval "grep -o 'line [0-9]* ' err | sort"
 }
 
-@test "a push replaces only an equal job, in one write" {
+@test "a push replaces only an equal job, in one write, and a load replaces none" {
 	replicas pqueue q a
+	check_load
 	check_commands 1
 	gateway g
 	check_gateway
@@ -80,6 +99,7 @@ check_lines() {
 
 @test "until the upgrade from 0.7 has ended, a push has the same outcomes and leaves the gate closed" {
 	old_queue
+	check_load
 	check_commands 2
 	gateway g
 	check_gateway
@@ -119,20 +139,4 @@ check_lines() {
 	mosaik-pqueue ls q --failed -o key -0 | mosaik-pqueue retry q - -0
 	prints 6 mosaik-pqueue len q
 	run -124 mosaik-pqueue retry q - -W 1 <>silence
-}
-
-@test "load refuses a job whose key has another value, and stores the others" {
-	replicas pqueue q a
-	mosaik-pqueue push q 5 ann invoice
-	for verb in 'load q' 'push q -'; do
-		read -ra words <<<"$verb"
-		run -1 mosaik-pqueue "${words[@]}" <<<$'1\tann\tother\n2\tbob\tx\n3\tbob\ty'
-		[[ $output == *"refused job 'ann'"*'error[exists]'*'2 entries were not stored'*--replace* && $output != *full* ]]
-		prints $'2\tbob\tx\n5\tann\tinvoice' mosaik-pqueue ls q
-	done
-	run -1 mosaik-pqueue load q <<<$'1\tann\tother'
-	mosaik-pqueue dump q >saved
-	mosaik-pqueue load q <saved
-	mosaik-pqueue load q --replace <<<$'1\tann\tother'
-	prints $'1\tann\tother\n2\tbob\tx' mosaik-pqueue ls q
 }

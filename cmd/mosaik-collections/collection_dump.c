@@ -30,7 +30,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 
 	(void)index;
 	values_entry_open(&dumper->shape, part, &dumper->output);
-	values_state_add(dumper->shape.kind, &dumper->pages.state, &dumper->output);
+	values_state_add(&dumper->shape, &dumper->pages.state, &dumper->output);
 	buffer_append(&dumper->output, bytes_of_text("}\n"));
 	if (dumper->status == EXIT_YES && dumper->output.size >= PRINT_AT)
 		dumper->status = dumper->remote ? collection_print_page(dumper->remote, &dumper->output)

@@ -28,9 +28,9 @@ member() { background "$@" --lan --data d <>silence >>out 2>>err; }
 {"key":"bob","value":"4"}
 {"key":"with blanks","value":"ä ö"}'
 	mosaik-set dump words -w "$(scaled 20)" >words
-	holds words '{"key":"one"}
-{"key":"three"}
-{"key":"two"}'
+	holds words '{"key":"one","mosaik":{}}
+{"key":"three","mosaik":{}}
+{"key":"two","mosaik":{}}'
 	mosaik-group log jobs -w "$(scaled 20)" >./jobs
 	holds jobs 'first
 second

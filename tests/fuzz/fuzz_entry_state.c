@@ -35,7 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!read_state(COLLECTION_PQUEUE, bytes_of(data, size), &state))
 		return 0;
 	buffer_append(&line, bytes_of_text("{\"key\":1"));
-	values_state_add(COLLECTION_PQUEUE, &state, &line);
+	values_state_add(&(struct collection_shape){.kind = COLLECTION_PQUEUE}, &state, &line);
 	buffer_append(&line, bytes_of_text("}"));
 	ASSERT(read_state(COLLECTION_PQUEUE, buffer_bytes(&line), &again));
 	ASSERT(again.phase == state.phase && again.attempts == state.attempts);

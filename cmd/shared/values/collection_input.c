@@ -41,7 +41,6 @@ enum input_doubt {
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
 	DOUBT_ARRAY,
-	DOUBT_ENTRY,
 	DOUBT_OPEN_QUOTE,
 	DOUBT_REPEATED_KEY,
 	DOUBTS
@@ -284,8 +283,6 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but is loaded as text; --format dump reads it as no entries");
 	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the input is not one array of strings or entries: it is read as text");
-	if (input->has_keys && is_text(input, PART_KEY) && text_starts_with(line, "{\"key\":"))
-		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && text_trim(line, " \t").size == 0)
 		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
 	doubt_fields(input, line, part);
@@ -361,11 +358,6 @@ static enum feed_status decide_list(struct collection_input *input)
 	if (status != FEED_RECORD)
 		return status;
 	input->form = is_list(input, start) ? FORM_JSON : FORM_COLUMNS;
-	/* `ls` prints a single text that looks like an array in the same way. */
-	if (input->form == FORM_JSON && !input->has_keys && is_text(input, first_part(input)) && start.size <= LINE_MAX_BYTES &&
-			text_starts_with(text_trim(start, "[" TEXT_SPACE), "\"") && !memchr(start.data, '\n', start.size - 1))
-		tell(input, DOUBT_ARRAY,
-			"is a JSON array: each element is loaded as an entry; --format ls loads it as one entry");
 	text_in_again(text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
 	return FEED_RECORD;
 }
@@ -473,8 +465,23 @@ static enum error read_columns(struct collection_input *input, struct bytes reco
 /* Returns whether `ls` could have printed the JSON record as one key or value. */
 static bool may_be_ls(const struct collection_input *input)
 {
-	return input->format.kind == INPUT_DETECT && is_alone(input) && !input->has_keys &&
-	       type_size(input->shape.type[first_part(input)]) == 0;
+	return input->format.kind == INPUT_DETECT && !input->has_keys && values_state_is_required(&input->shape);
+}
+
+/* Returns whether a valid first record leaves it open if `ls` printed the input. `ls` prints a value of type json in one line. */
+static bool is_ambiguous(const struct collection_input *input, struct bytes record)
+{
+	struct document_fault fault;
+	struct buffer object = {0};
+	struct entry_members members = {0};
+
+	if (input->count > 0 || !may_be_ls(input) ||
+		!(is_text(input, first_part(input)) || text_in_has_json_lines(text_feed_text(input->text))))
+		return false;
+	if (text_starts_with(record, "{") && document_read_envelope(record, &object, &fault))
+		values_members_find(buffer_bytes(&object), &members);
+	buffer_fini(&object);
+	return members.value[MEMBER_STATE].size == 0;
 }
 
 static bool read_object(struct collection_input *input, struct bytes record, struct buffer part[PARTS],
@@ -499,6 +506,11 @@ static enum feed_status read_json(struct collection_input *input, struct bytes r
 		is_valid = read_object(input, record, part, problem);
 	else if (!may_be_ls(input) || input->count == 0 || !text_in_has_json_lines(text_feed_text(input->text)))
 		is_valid = values_read_alone(&input->shape, first, record, &part[first], problem) == OK;
+	if (is_valid && is_ambiguous(input, record)) {
+		report("entry", NULL, "line %" PRIu64 " can be read in two ways: use --format ls to load each line whole, "
+			"as ls prints it, or --format dump to load the entries in its JSON", input->line);
+		return FEED_BAD;
+	}
 	if (is_valid)
 		return FEED_RECORD;
 	return may_be_ls(input) ? refuse_with_advice(input, problem, "to load each line whole, as ls prints it, use --format ls")
@@ -514,6 +526,28 @@ static bool has_only_texts(const struct collection_input *input)
 	return true;
 }
 
+/* Returns whether `ls` or `dump` of the store could have printed a line of keys as a whole entry. */
+static bool may_be_entry(const struct collection_input *input, struct bytes line)
+{
+	struct collection_shape store = input->shape;
+	struct buffer part[PARTS] = {{0}};
+	struct entry_object object = {0};
+	char problem[VALUES_PROBLEM_SIZE];
+
+	store.kind = input->kind;
+	if (collection_has(store.kind, PART_VALUE) && text_has(line, '\t'))
+		return true;
+	if (!text_starts_with(line, "{"))
+		return false;
+	bool is_entry = values_read_object(&store, line, part, &object, problem) == OK &&
+		(object.text.size == 0 || values_members_check(store.kind, &object.members, problem));
+
+	for (unsigned i = 0; i < PARTS; i++)
+		buffer_fini(&part[i]);
+	buffer_fini(&object.text);
+	return is_entry;
+}
+
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
 {
 	bool may_be_header = input->count == 0 && !input->has_rows && !input->has_keys;
@@ -522,6 +556,9 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 						   : read_columns(input, record, part, problem);
 
 	input->has_rows = true;
+	if (input->has_keys && may_be_entry(input, record))
+		return refuse_with_advice(input, "it has the form of a whole entry",
+			"list only the keys, with 'ls -o key'; for a key of this form, use -0 in both commands");
 	if (error == ERROR_BAD_TEXT && may_be_header)
 		return refuse_with_advice(input, problem, "if the line is a header, use --header");
 	if (error == ERROR_MALFORMED && input->format.kind == INPUT_DETECT && input->form == FORM_COLUMNS &&

@@ -8,7 +8,7 @@
  *      a                           a line alone, where an entry has one part; or all of them as ["a","b"]
  *
  * Unless the options name the format, the first line decides. A line that could mean two things is refused if one reading
- * would drop data. Otherwise it is taken as `ls` would have printed it, with one warning.
+ * would drop data or misread what `ls` or `dump` prints. Otherwise it is taken as `ls` would have printed it, with one warning.
  */
 #ifndef CMD_COLLECTION_INPUT_H
 #define CMD_COLLECTION_INPUT_H

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define DIGITS_MAX 15        /* a number with this many digits cannot overflow */
+#define NO_STATE ",\"mosaik\":{}"
 
 /* Removes the text from the front of *rest if it is there. */
 static bool take(struct bytes *rest, const char *text, size_t size)
@@ -67,5 +68,6 @@ bool values_line_read(const struct collection_shape *shape, struct bytes line, s
 			return false;
 		before = ",";
 	}
+	(void)take(&rest, NO_STATE, strlen(NO_STATE));
 	return take(&rest, "}", 1) && rest.size == 0;
 }

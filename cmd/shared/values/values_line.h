@@ -9,8 +9,8 @@
 
 /*
  * Reads {"key":"...","value":17}: no blanks, members in the order of the parts, strings of bytes and str without
- * escapes, plain numbers of u64. Returns false if the line has another form, valid or not; part[] may then hold
- * anything.
+ * escapes, plain numbers of u64, and an empty state. Returns false if the line has another form, valid or not;
+ * part[] may then hold anything.
  */
 bool values_line_read(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS]);
 

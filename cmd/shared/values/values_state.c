@@ -19,19 +19,29 @@ static const char *const job_states[] = {[ENTRY_PLAIN] = "\"ready\"",
 
 #define LEASED "\"leased\""
 
-void values_state_add(enum collection_kind kind, const struct entry_state *state, struct buffer *out)
+bool values_state_is_required(const struct collection_shape *shape)
 {
-	if (state->phase == ENTRY_PLAIN && state->attempts == 0 && state->left == 0)
+	bool has_key = collection_has(shape->kind, PART_KEY);
+
+	return has_key != collection_has(shape->kind, PART_VALUE) &&
+		type_size(shape->type[has_key ? PART_KEY : PART_VALUE]) == 0;
+}
+
+void values_state_add(const struct collection_shape *shape, const struct entry_state *state, struct buffer *out)
+{
+	bool has_state = state->phase != ENTRY_PLAIN || state->attempts > 0 || state->left > 0;
+
+	if (!has_state && !values_state_is_required(shape))
 		return;
 	json_put_open(out, "mosaik", '{');
-	if (kind == COLLECTION_PQUEUE) {
+	if (shape->kind == COLLECTION_PQUEUE) {
 		json_put_raw(out, "state", bytes_of_text(job_states[state->phase]));
 		json_put_number(out, "attempts", state->attempts);
 		if (state->phase == ENTRY_DELAYED)
 			json_put_number(out, "delay_ms", state->left);
 	} else if (state->phase == ENTRY_LEASED) {
 		json_put_raw(out, "state", bytes_of_text(LEASED));
-	} else {
+	} else if (has_state) {
 		json_put_number(out, "ttl_ms", state->left);
 	}
 	json_put_close(out, "}");

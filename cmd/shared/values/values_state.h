@@ -4,6 +4,7 @@
  *      {"ttl_ms":4200}                                       map, set: the remaining TTL
  *      {"state":"leased"}                                    map, set: written with --while
  *      {"state":"delayed","attempts":2,"delay_ms":8000}      pqueue: the state is ready, running, delayed or failed
+ *      {}                                                    no state, where values_state_is_required
  */
 #ifndef CMD_VALUES_STATE_H
 #define CMD_VALUES_STATE_H
@@ -11,8 +12,11 @@
 #include "cmd/shared/values/values.h"
 #include "stores/collections/export.h"
 
-/* Appends the member to the open object at the end of *out, unless the entry has no state. */
-void values_state_add(enum collection_kind kind, const struct entry_state *state, struct buffer *out);
+/* Whether `ls` prints each entry as one unescaped text, which could look like a line of `dump` without this member. */
+bool values_state_is_required(const struct collection_shape *shape);
+
+/* Appends the member to the open object at the end of *out, if the entry has a state or the member is required. */
+void values_state_add(const struct collection_shape *shape, const struct entry_state *state, struct buffer *out);
 
 /*
  * Reads the member's value, which is in the stored form of values/document.h. If it is empty or null, *out is all zero.

@@ -102,7 +102,7 @@ same() {
 	run -0 mosaik-pqueue load q < <(cat rows)
 	[ -z "$output" ]
 	mosaik-pqueue ls q | cmp - rows
-	run -0 mosaik-pqueue load q < <(printf 'urgency\tjob\ttext\r\n' | cat - rows)
+	run -0 mosaik-pqueue load q --replace < <(printf 'urgency\tjob\ttext\r\n' | cat - rows)
 	[[ $output == *'the first row is loaded as an entry: use --header'* ]]
 }
 
@@ -156,8 +156,8 @@ same() {
 	printf '{"a":1}\n{"b":2}\n' | tee objects | mosaik-set add s -
 	mosaik-set ls s | cmp - objects
 	mosaik-set rm s - <objects
-	run -0 mosaik-set rm s - <<<'{"key":"a"}'
-	[[ $output == *"line 1 looks like a line of dump: the whole line is used as the key" ]]
+	run -65 mosaik-set rm s - <<<'{"key":"a"}'
+	[[ $output == *"has the form of a whole entry"* ]]
 	printf '\na\n' | mosaik-set add s -
 	mosaik-set ls s | cmp - <(printf '\na\n')
 	printf 'a\r\0' | mosaik-set add s - -0
@@ -253,7 +253,7 @@ same() {
 		replica "$kind" "other-$kind" two --expect 1 3>&-
 	done
 	for kind in map set vec pqueue cell once; do
-		"mosaik-$kind" load "$kind" -w "$(scaled 20)" <"$kind.json"
+		"mosaik-$kind" load "$kind" --format dump -w "$(scaled 20)" <"$kind.json"
 		"mosaik-$kind" dump "$kind" >"$kind.dump"
 		[ "$(wc -l <"$kind.dump")" = "$(wc -l <"$kind.json")" ]
 		"mosaik-$kind" load "other-$kind" -w "$(scaled 20)" <"$kind.dump"
@@ -277,8 +277,8 @@ same() {
 		mosaik-map load m "$option" <entries
 		mosaik-map dump m | cmp - wanted
 	done
-	jq -c 'map(.value)' entries | mosaik-vec load v
-	jq 'map({value})' entries | mosaik-vec load v
+	jq -c 'map(.value)' entries | mosaik-vec load v --format dump
+	jq 'map({value})' entries | mosaik-vec load v --format dump
 	[ "$(mosaik-vec len v)" = 180 ]
 	jq -c 'map({value})' entries >values
 	run -65 mosaik-vec load j <values

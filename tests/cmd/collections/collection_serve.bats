@@ -445,7 +445,7 @@ says() {
 	mosaik-pqueue push q 7 high true
 	mosaik-pqueue ls q | mosaik-pqueue load r
 	says 0 "$(mosaik-pqueue dump q)" mosaik-pqueue dump r
-	printf '{"value":17}\n' | mosaik-vec load v
+	printf '{"value":17}\n' | mosaik-vec load v --format dump
 	printf '{"event":"x"}\n[1]\n' | mosaik-vec load v
 	says 0 $'17\n{"event":"x"}\n[1]' mosaik-vec ls v
 	for bad in $'one\ttwo\tthree' one $'a\tb\\x' '{"key":"k"}' '{'; do run -65 mosaik-map load b <<<"$bad"; done

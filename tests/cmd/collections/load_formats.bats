@@ -79,7 +79,7 @@ refuses() {
 	mosaik-vec dump v >dumped
 	mosaik-vec ls v -j >>dumped
 	mosaik-vec clear v
-	run -0 mosaik-vec load v < <(tail -n 3 dumped)
+	run -0 mosaik-vec load v --format dump < <(tail -n 3 dumped)
 	[ -z "$output" ]
 	mosaik-vec ls v | cmp - events
 	run -65 mosaik-vec load v < <(head -n 1 dumped && head -n 1 events)
@@ -87,14 +87,50 @@ refuses() {
 		run -65 mosaik-vec load v <<<"$value"
 		[[ $output = *"would be dropped"* ]]
 	done
-	run -65 mosaik-vec load v <<<$'{"value":1}\n2'
+	run -65 mosaik-vec load v <<<$'{"value":1,"mosaik":{}}\n2'
 	[[ $output = *"it is a bare value"*"line 2"* ]]
 	mosaik-vec clear v
 	run -65 mosaik-vec load v --format dump <events
-	head -n 1 events | jq -c '{value}' | mosaik-vec load v
+	head -n 1 events | jq -c '{value}' | mosaik-vec load v --format dump
 	[ "$(mosaik-vec ls v)" = 21 ]
 	replicas set s b -- -T str
 	run -65 mosaik-set load s <<<'{"key":"a","owner":"b"}'
+}
+
+# round_trips KIND STORE VALUE: the listing of this sole value is refused without --format, and its dump is not.
+round_trips() {
+	mosaik "$1" clear "$2"
+	mosaik "$1" load "$2" --format ls <<<"$3"
+	mosaik "$1" ls "$2" >listed
+	mosaik "$1" dump "$2" >dumped
+	mosaik "$1" clear "$2"
+	run -65 mosaik "$1" load "$2" <listed
+	[[ $output = *'--format ls'*'--format dump'* ]]
+	mosaik "$1" load "$2" <dumped
+	[ "$(mosaik "$1" ls "$2")" = "$3" ]
+}
+
+@test "ls | load refuses a value that looks like a dump, and dump | load keeps it" {
+	replicas vec v a -- -T json
+	round_trips vec v '{"value":21}'
+	round_trips vec v '{"index":0,"value":21}'
+	replicas set s b
+	round_trips set s '{"key":"a"}'
+	round_trips set s '["a","b"]'
+}
+
+@test "del - refuses the entries of a listing or a dump, and takes such keys with -0" {
+	replicas map m a
+	mosaik-map put m a 1
+	for listing in 'ls m' 'ls m -j' 'dump m'; do
+		read -ra words <<<"$listing"
+		run -65 mosaik-map del m - < <(mosaik-map "${words[@]}")
+		[[ $output = *"whole entry"*"'ls -o key'"* ]]
+	done
+	mosaik-map ls m -o key | mosaik-map del m -
+	mosaik-map put m $'a\t1' 1
+	mosaik-map ls m -o key -0 | mosaik-map del m - -0
+	[ "$(mosaik-map len m)" = 0 ]
 }
 
 # warns VERB TEXT MESSAGE LISTING [OPTION...]
@@ -322,7 +358,7 @@ warns() {
 	[ "$(mosaik-map get m '#general')" = 1 ]
 	run -0 mosaik-map txn m <<<'put colour #fff'
 	[[ $output != *warning* ]]
-	run mosaik-map del m - <<<$'ann\t'
+	run mosaik-map del m - <<<'ann '
 	[[ $output == *'ends with whitespace'* ]]
 }
 

@@ -48,8 +48,8 @@ load ../collections
 	replicas set small a b
 	replicas set large c
 	seq 1 30000 | sed 's/.*/{"key":"member number &"}/' >all
-	head -n 20000 all | mosaik-set load small
-	mosaik-set load large <all
+	head -n 20000 all | mosaik-set load small --format dump
+	mosaik-set load large --format dump <all
 	mosaik-set subset small large
 	run -1 mosaik-set subset large small
 	[ -z "$output" ]

@@ -46,7 +46,7 @@ load ../collections
 
 @test "tail: the last ones, and with -f those to come, also from another member" {
 	replicas vec v a b c -- -i %NAME.key --data %NAME.data
-	seq 1 20 | sed 's/.*/{"value":"&"}/' | mosaik-vec load v
+	seq 1 20 | sed 's/.*/{"value":"&"}/' | mosaik-vec load v --format dump
 	run -0 mosaik-vec tail v
 	[ "$output" = "$(seq 11 20)" ]
 	run -0 mosaik-vec tail v -c 2

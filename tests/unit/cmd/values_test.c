@@ -220,6 +220,7 @@ static void simple_lines_are_read_as_all_others(void **state)
 	} lines[] = {
 		{"{\"key\":\"a\",\"value\":17}", true},
 		{"{\"key\":\"\",\"value\":0}", true},
+		{"{\"key\":\"a\",\"value\":1,\"mosaik\":{}}", true},
 		{"{\"key\":\"\xc3\xa4\",\"value\":999999999999999}", true},
 		{"{\"key\":\"\xc3\",\"value\":1}", false},
 		{"{\"key\":\"a\tb\",\"value\":1}", false},

@@ -121,16 +121,11 @@ static bool expand_classes(struct bytes pattern, struct buffer *out)
 	return has_class;
 }
 
-/* Whether the value continues with a conjunction and another operator, as in a=1 and b=2. */
+/* Whether the value continues with a separator and another operator, as in a=1,b=2 or a=1 and b=2. */
 static bool has_second_condition(struct bytes value)
 {
-	static const char *const conjunctions[] = {" and ", " AND ", " or ", " OR ", "&&", "||"};
-
-	for (; value.size > 0; value = bytes_of(value.data + 1, value.size - 1))
-		for (size_t i = 0; i < sizeof conjunctions / sizeof *conjunctions; i++)
-			if (text_starts_with(value, conjunctions[i]))
-				return text_has(value, '=') || text_has(value, '<') || text_has(value, '>');
-	return false;
+	text_take(&value, " ,;&|");
+	return text_has(value, '=') || text_has(value, '<') || text_has(value, '>') || text_has(value, '~');
 }
 
 /* Returns the first mistake, or NULL. Appends the corrected condition, if there is one. */
@@ -146,7 +141,7 @@ static const char *correct(struct criterion criterion, struct buffer *out)
 		return "a negated operator, and only != exists";
 	if (text_has(criterion.path, '<') || text_has(criterion.path, '>') ||
 		(criterion.kind != CRITERION_WILDCARD && has_second_condition(criterion.value)))
-		return "two operators; give each condition separately";
+		return "two operators; give each condition separately, or match such a value with ~ and a ? for each =";
 	if (text_has(criterion.path, '~')) {
 		put_condition(&criterion, out);
 		for (size_t i = 0; i < out->size; i++)

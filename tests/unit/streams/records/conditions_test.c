@@ -100,9 +100,10 @@ static void a_mistake_is_reported_with_a_correction_that_has_none(void **state)
 		{"a=\"b\"", "a=b"}, {" .a == 'b c'", "a=b c"}, {"a~*b=c=*", "a~*b?c?*"},
 		{"a~x[[:digit:][:upper:]]*", "a~x[0-9A-Z]*"}};
 	static const char *const refused[] = {"a!~b", ".=b", " =b", "a>1&&b=2", "a=1;a=2", "a=1;b=1;a!=1", "a>=1 and b=2",
-		"a=1||a=2", "a<1 OR a>2"};
+		"a=1||a=2", "a<1 OR a>2", "a=1,b=2", "a=1 b=2", "a=1&b=2", "a>1,b<2", "a!=1, b~x*"};
 	static const char *const accepted[] = {"a=b=c", "a=", "a=>", "a=\"", "a b=c d", "a~>1", "a~~b", "a!=<b>", "a~\\\"b\"",
-		"a~\\[:digit:]", "a=[:digit:]", "a=1;a=1", "a!=1;a!=2", "a=1;a!=2", "a=1;a~2", "a=1;b=2", "a=this and that"};
+		"a~\\[:digit:]", "a=[:digit:]", "a=1;a=1", "a!=1;a!=2", "a=1;a!=2", "a=1;a~2", "a=1;b=2", "a=this and that",
+		"a=1,2", "a=b=c,d", "a~1,b?2"};
 	char ending[TEXT_MAX];
 
 	(void)state;

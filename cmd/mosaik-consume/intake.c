@@ -215,6 +215,13 @@ static void note_data_error(struct consume *consume, const char *why)
 
 static void on_gap(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
+	/* The producer does not know how many of its deleted records are that new. */
+	if (consume->settings.from.kind == ORIGIN_AGE && consume->records == 0 && !consume->worker.is_on) {
+		warn("the records of producer %s before offset %llu were deleted; '--from begin' accepts that",
+			peer, (unsigned long long)(fact->sequence + fact->count));
+		note_data_error(consume, "records since the time of --from may have been deleted");
+		return;
+	}
 	consume->gaps += fact->count;
 	if (!id_is_zero(&fact->replica) && consume->worker.is_on)
 		warn("up to %llu records were missed: they were deleted before the consumer group acknowledged them",

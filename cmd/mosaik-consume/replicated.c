@@ -132,11 +132,9 @@ bool replicated_on_fact(struct consume *consume, struct consume_source *source, 
 
 static msec fails_at(const struct consume *consume, const struct consume_source *source)
 {
-	const struct common *common = &consume->settings.common;
-
-	if (source->leader < LEADER_LOST || !common_waits_bounded(common))
+	if (source->leader < LEADER_LOST)
 		return MSEC_NEVER;
-	return msec_after(source->leader_lost_at, msec_max(common->wait, ELECTION_WITHIN));
+	return msec_after(source->leader_lost_at, msec_max(settings_leader_wait(&consume->settings), ELECTION_WITHIN));
 }
 
 static msec warns_at(const struct consume_source *source)
@@ -173,7 +171,8 @@ void replicated_turn(struct consume *consume, msec now)
 			consume_finish(consume, EXIT_UNAVAILABLE);
 		} else if (now >= fails_at(consume, source)) {
 			report("no-leader", NULL,
-				"stream '%s' had no reachable leader within the wait (-w), or awaits a restore", source->name);
+				"stream '%s' had no reachable leader within the wait (-w or --idle), or awaits a restore",
+				source->name);
 			consume_finish(consume, EXIT_UNAVAILABLE);
 		} else if (now >= warns_at(source)) {
 			warn("stream '%s' has no reachable leader, or awaits a restore: waiting", source->name);

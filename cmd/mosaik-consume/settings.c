@@ -150,15 +150,19 @@ static void check(const void *of)
 }
 
 /* A read that is meant to end by itself must not wait forever for its stream. */
-static void limit_wait(struct common *common)
+static msec bounded_wait(const struct common *common)
 {
 	if (common->has_wait)
-		return;
-	common->has_wait = true;
-	common->wait = RANGE_WAIT;
+		return common->wait;
 	for (size_t i = 0; i < common->peers.count; i++)
 		if (tunnel_is_command(common->peers.text[i]))
-			common->wait = RANGE_WAIT_TUNNEL;
+			return RANGE_WAIT_TUNNEL;
+	return RANGE_WAIT;
+}
+
+msec settings_leader_wait(const struct consume_settings *settings)
+{
+	return msec_max(bounded_wait(&settings->common), settings->common.has_wait ? 0 : settings->idle);
 }
 
 static void read_limit(struct consume_settings *settings)
@@ -171,7 +175,8 @@ static void read_limit(struct consume_settings *settings)
 	settings->end = true;
 	if (to.kind == ORIGIN_AGE && settings->from.kind == ORIGIN_AGE && settings->from.value < to.value)
 		usage_error("--from is later than --to; give the earlier time first, as in --from -2h --to -1h");
-	limit_wait(&settings->common);
+	settings->common.wait = bounded_wait(&settings->common);
+	settings->common.has_wait = true;
 }
 
 /* Returns the text of --from without a leading RUN:. */

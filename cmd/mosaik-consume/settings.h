@@ -69,6 +69,9 @@ enum access_verb settings_permission(const struct consume_settings *settings);  
 /* Whether the consumer refuses spools: it selects records, and the user has not chosen between --peek and --ack. */
 bool settings_spares_spool(const struct consume_settings *settings);
 
+/* How long a replicated stream may lack a leader: -w, or else --idle, but at least the default wait of --to. May be MSEC_NEVER. */
+msec settings_leader_wait(const struct consume_settings *settings);
+
 uint64_t settings_room(const struct consume_settings *settings, uint64_t most);   /* records in flight, limited by -c */
 
 uint64_t settings_command_room(const struct consume_settings *settings);   /* the same for a member with a command */

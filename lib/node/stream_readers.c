@@ -58,7 +58,7 @@ static uint64_t offset_at(void *self, msec age, msec date)
 {
 	const struct stream_readers *readers = self;
 
-	return stream_replica_offset_at(readers->replica, readers->now, age, date);
+	return stream_replica_start_at(readers->replica, readers->now, age, date);
 }
 
 static struct backlog_size measure(void *self, msec now, uint64_t offset)

@@ -352,11 +352,18 @@ open_publisher() { # [OPTION...]
 	replica 1
 	publish -m one
 	# The command freezes the replica before the consumer can become idle.
-	background mosaik-consume --from begin --idle "$(scaled 3)" orders -- kill -STOP "${replicas[1]}" 2>plain.err
+	background mosaik-consume --from begin --idle "$(scaled 3)" -w inf orders -- kill -STOP "${replicas[1]}" 2>plain.err
 	eventually grep 'no reachable leader' plain.err
 	kill -CONT "${replicas[1]}"
 	status_of "$pid"
 	[ "$exit_status" -eq 0 ]
+}
+
+@test "without -w, --idle does not wait forever for a leader" {
+	replica 1
+	publish -m one
+	run -69 mosaik-consume --from begin --idle "$(scaled 3)" -W "$(scaled 90)" orders -- kill -KILL "${replicas[1]}"
+	[[ $output == *'error[no-leader]'* ]]
 }
 
 @test "a timeout leaves the input at a record boundary, and accounts for every record that was read" {

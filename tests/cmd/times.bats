@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Times in --from, --to, rewind and trim. Each test stores one record a day, starting today.
 # tests/run: sanitized
-# shellcheck disable=SC2154  # helper.bash sets pid, and clock.bash sets shifted
+# shellcheck disable=SC2154  # helper.bash sets pid, clock.bash sets shifted, and run sets stderr
 load helper
 load clock
 
@@ -80,6 +80,34 @@ reads_ranges() { # OPTION...
 	status_of "$trim"
 	[ "$exit_status" = 0 ]
 	reads '1 2 3' --from begin --to end
+}
+
+# reads_with_gap RECORDS OPTION...
+reads_with_gap() {
+	run -65 --separate-stderr "${shifted[@]}" mosaik-consume "${@:2}" s
+	[[ $(xargs <<<"$output") == "$1" && $stderr == *'error[missed]'*'may have been deleted'* ]]
+}
+
+@test "a read by time fails if records of that time were deleted, but not if only older ones were" {
+	fill_replica
+	mosaik-stream trim s 2
+	reads_with_gap '2 3' --from "$(after 0)" --to end
+	reads_with_gap '' --from 2001-01-01 --to "$(after 0)"
+	reads '2 3' --from -36h --to end
+	reads '' --from begin --to "$(after 0)"
+	reads 2 --as g --from "$(after 0)" -c 1
+}
+
+@test "so does a read of a journal" {
+	for day in 0 2; do
+		shift_days $day
+		"${shifted[@]}" mosaik-produce -q --keep 3d --min-consumers 0 --linger 0 --data d s -m $day || [ $? = 69 ]
+	done
+	shift_days 4
+	ready "${shifted[@]}" mosaik-produce --keep 3d --follow --data d s -m 4
+	eventually reads '2 4' --peek --from begin --to end
+	reads_with_gap '2 4' --peek --from -5d --to end
+	reads '2 4' --peek --from -3d --to end
 }
 
 @test "a local time that occurs twice causes a warning" {

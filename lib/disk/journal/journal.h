@@ -170,6 +170,7 @@ void journal_part_fini(struct journal_part *part); /* the caller may have taken 
  * STREAM_OFFSET_UNKNOWN: an intact segment could not be opened. As in a read, that is a fatal error.
  */
 uint64_t journal_offset_at(struct journal *journal, uint64_t first, struct age_limit limit);
+uint64_t journal_start_at(struct journal *journal, struct age_limit limit); /* the same for a reader; see time_gap.h */
 
 struct journal_extent {
 	uint64_t bytes; /* stored from the record on, approximately */

@@ -129,6 +129,7 @@ struct journal {
 	struct id boot_id;
 	struct journal_clock clock_file; /* its last or next content; the writer thread reads it */
 	msec observed_at;               /* of the last journal_put_clock; MSEC_NEVER: none in this run */
+	msec deleted_until;             /* see time_gap.h */
 
 	uint64_t next;                    /* offset of the next record to be appended */
 	struct queue waiting;             /* struct journal_batch: not synced yet */

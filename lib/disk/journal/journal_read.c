@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "disk/journal/journal_internal.h"
 #include "streams/records/compression.h"
+#include "streams/records/time_gap.h"
 
 void journal_part_fini(struct journal_part *part)
 {
@@ -281,4 +282,11 @@ uint64_t journal_offset_at(struct journal *journal, uint64_t first, struct age_l
 			return scan.at.sequence;
 	}
 	return journal->state.next;
+}
+
+uint64_t journal_start_at(struct journal *journal, struct age_limit limit)
+{
+	uint64_t first = journal_table_count(journal) > 0 ? journal_table_at(journal, 0)->first : journal->state.next;
+
+	return time_gap_start(journal_offset_at(journal, 0, limit), first, journal->deleted_until, limit);
 }

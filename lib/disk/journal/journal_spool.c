@@ -123,8 +123,9 @@ static uint64_t offset_at_date(void *self, msec date)
 
 static uint64_t offset_at(void *self, msec age, msec date)
 {
-	return date != 0 ? offset_at_date(self, date)
-			 : journal_offset_at(journal_of(self), 0, (struct age_limit){host_wall(), age});
+	msec wall = host_wall();
+
+	return journal_start_at(journal_of(self), (struct age_limit){wall, date != 0 ? wall - date : age});
 }
 
 static struct backlog_size measure(void *self, msec now, uint64_t offset)

@@ -110,6 +110,7 @@ void journal_trim_oldest(struct journal *journal)
 	if (journal_table_count(journal) == 1)
 		journal_write_roll(journal);
 	(void)queue_take(&journal->state.segments, &oldest, sizeof oldest);
+	journal->deleted_until = msec_max(journal->deleted_until, oldest.until);
 	*(uint64_t *)queue_put(&journal->to_delete, sizeof oldest.first) = oldest.first;
 }
 

@@ -227,8 +227,8 @@ void backlog_index_time(struct backlog *backlog, msec now, uint64_t next)
 
 	if (!queue_is_empty(&backlog->marks) && now < mark[backlog->marks.count - 1].at + MARK_EVERY)
 		return;
-	/* Keep the last mark at or before the oldest record, because it dates that record. */
-	while (backlog->marks.count - backlog->marks.first >= 2 && mark[backlog->marks.first + 1].sequence <= backlog->from)
+	/* Keep the last mark before the oldest record, because it dates the last dropped one. */
+	while (backlog->marks.count - backlog->marks.first >= 2 && mark[backlog->marks.first + 1].sequence < backlog->from)
 		(void)queue_take(&backlog->marks, &old, sizeof old);
 	*(struct backlog_mark *)queue_put(&backlog->marks, sizeof *mark) = (struct backlog_mark){now, next};
 }

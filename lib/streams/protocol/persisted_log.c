@@ -277,7 +277,7 @@ void producer_sought(struct streams *streams, msec now, link_id id, uint64_t seq
 		wish.end = sequence;
 	else
 		wish.from = (struct origin){ORIGIN_RECORD,
-			sequence < producer_first(producer) ? producer_first(producer) : sequence};
+			start_offset_misses_by_time(&wish) ? sequence : u64_max(sequence, producer_first(producer))};
 	link->wish = (struct wish){.criteria = NULL};
 	link->seeks = NULL;
 	stream_timer_set(streams, &link->timer, MSEC_NEVER);

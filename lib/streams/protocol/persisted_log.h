@@ -78,8 +78,9 @@ struct supply {
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 
 /*
- * Answers PRODUCER_SOUGHT with the first record of that age, or a somewhat older one. Answers PRODUCER_END_SOUGHT with the
- * offset after all records that the owner has accepted, including those that it has not written yet. A closed link is ignored.
+ * Answers PRODUCER_SOUGHT with the first record of that age, or a somewhat older one; a deleted one reports a gap (time_gap.h).
+ * Answers PRODUCER_END_SOUGHT with the offset after all records that the owner has accepted, including those that it has not
+ * written yet. A closed link is ignored.
  */
 void producer_sought(struct streams *streams, msec now, link_id link, uint64_t sequence, struct outbox *out);
 

@@ -78,7 +78,13 @@ uint64_t start_offset_last(const struct producer *producer, const struct wish *w
 	return u64_max(u64_min(end - u64_min(wish->from.value, end), producer->next), producer_first(producer));
 }
 
-/* Expired records are reported as a gap only to a consumer that requests an explicit offset. */
+/* A limit of 0 only looks up an offset; see source_request.c. A gap would pause a new ordered group. */
+bool start_offset_misses_by_time(const struct wish *wish)
+{
+	return wish->room == 0 && !(wish->intro.to.kind == LIMIT_OFFSET && wish->intro.to.offset == 0);
+}
+
+/* Expired records are reported as a gap only to a consumer that requests an explicit offset or time. */
 static struct beginning requested_start(const struct producer *producer, msec now, const struct wish *wish)
 {
 	struct origin from = wish->from;
@@ -94,7 +100,9 @@ static struct beginning requested_start(const struct producer *producer, msec no
 		next = from.value;
 	if (next >= first)
 		return (struct beginning){.next = next};
-	return (struct beginning){.next = first, .missed = from.kind == ORIGIN_RECORD ? first - next : 0};
+	bool is_gap = from.kind == ORIGIN_RECORD || start_offset_misses_by_time(wish);
+
+	return (struct beginning){.next = first, .missed = is_gap ? first - next : 0};
 }
 
 bool start_offset_was_waiting(const struct producer *producer, msec now, const struct stream_link *link,

@@ -470,6 +470,7 @@ void readers_check(const struct producer *producer);
 
 /* The subscription is in the producer's table. */
 uint64_t start_offset_last(const struct producer *producer, const struct wish *wish);   /* for ORIGIN_LAST */
+bool start_offset_misses_by_time(const struct wish *wish);   /* whether deleted records of its ORIGIN_AGE are a gap */
 struct beginning start_offset_choose(const struct subscription *subscription, msec now, const struct wish *wish);
 bool start_offset_is_sole(const struct subscription *subscription); /* of plain consumers, no other is connected */
 uint64_t start_offset_seen(const struct producer *producer); /* plain consumers may have seen the records before this offset */

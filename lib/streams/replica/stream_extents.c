@@ -84,6 +84,7 @@ void stream_extents_trim(struct stream_extents *extents, uint64_t first)
 	for (; deleted < extents->count && extent[deleted].end <= first; deleted++) {
 		extents->bytes -= extent[deleted].bytes;
 		extents->first = extent[deleted].end;
+		extents->deleted_until = msec_max(extents->deleted_until, extent[deleted].until);
 	}
 	extents->count -= deleted;
 	memmove(extent, extent + deleted, extents->count * sizeof *extent);
@@ -97,6 +98,7 @@ void stream_extents_trim(struct stream_extents *extents, uint64_t first)
 	extent->bytes -= share;
 	extents->bytes -= share;
 	extents->first = first;
+	extents->deleted_until = msec_max(extents->deleted_until, extent->until);
 }
 
 uint64_t stream_extents_retained(const struct stream_extents *extents, struct stream_retention retention, msec wall)
@@ -139,6 +141,7 @@ void stream_extents_get(struct cbor *in, struct stream_extents *out)
 	cbor_array_of(in, 2);
 	out->first = out->next = cbor_uint_up_to(in, STREAM_NUMBER_MAX);
 	out->bytes = 0;
+	out->deleted_until = 0;
 	out->count = cbor_array(in, STREAM_EXTENTS_MAX);
 	make_room(out, out->count);
 	for (size_t i = 0; i < out->count; i++) {

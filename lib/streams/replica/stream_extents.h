@@ -21,6 +21,7 @@ struct stream_extent {
 struct stream_extents {
 	uint64_t first, next;
 	uint64_t bytes;
+	msec deleted_until; /* see time_gap.h; not replicated */
 	size_t count, capacity;
 	struct stream_extent *extent;
 };

@@ -66,6 +66,8 @@ bool stream_replica_next_event(struct stream_replica *replica, struct stream_eve
 void stream_replica_read(struct stream_replica *replica, uint64_t offset);
 /* See STREAM_QUERY_OFFSET_AT. date: 0 for none. With a date, the result can be STREAM_OFFSET_UNKNOWN. */
 uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age, msec date);
+/* The same for a reader, which must learn of deleted records; see time_gap.h. */
+uint64_t stream_replica_start_at(const struct stream_replica *replica, msec now, msec age, msec date);
 /* Estimates the bytes from this offset on, and when its record was written. */
 struct backlog_size stream_replica_measure(const struct stream_replica *replica, msec now, uint64_t offset);
 

@@ -5,6 +5,7 @@
  */
 #include "core/base/minmax.h"
 #include "streams/replica/stream_replica_internal.h"
+#include "streams/records/time_gap.h"
 
 #define OBSERVE_EVERY 200 /* msec, at most; it needs no turn of its own */
 
@@ -156,11 +157,17 @@ static bool awaits_record(const struct stream_replica *replica, struct range ran
 		ranges_first_except(&replica->damaged, &replica->lost, range.first) < range.end;
 }
 
+static struct age_limit limit_of(const struct stream_replica *replica, msec now, msec age, msec date)
+{
+	msec wall = msec_max(0, now + replica->gate.clock_ahead);
+
+	return (struct age_limit){wall, date != 0 ? wall - date : age};
+}
+
 /* An earlier answer is harmless for a start. But a read up to a date, followed by a trim to it, would lose records. */
 uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age, msec date)
 {
-	msec wall = msec_max(0, now + replica->gate.clock_ahead);
-	const struct age_limit limit = {wall, date != 0 ? wall - date : age};
+	const struct age_limit limit = limit_of(replica, now, age, date);
 	struct dated_records extent = first_within(replica, limit);
 
 	if (extent.first == extent.end)
@@ -174,4 +181,12 @@ uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now
 		return STREAM_OFFSET_UNKNOWN;
 	offset = u64_min(offset, ranges_next(&replica->damaged, extent.first).first);
 	return offset > extent.first && offset < extent.end ? offset : extent.first;
+}
+
+uint64_t stream_replica_start_at(const struct stream_replica *replica, msec now, msec age, msec date)
+{
+	const struct stream_extents *extents = &stream_replica_summary(replica)->extents;
+
+	return time_gap_start(stream_replica_offset_at(replica, now, age, date), extents->first, extents->deleted_until,
+		limit_of(replica, now, age, date));
 }

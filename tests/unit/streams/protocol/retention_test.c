@@ -50,6 +50,26 @@ static void a_late_consumer_starts_at_the_requested_offset(void **state)
 	}
 }
 
+static void a_start_by_age_misses_only_the_dropped_records_of_that_age(void **state)
+{
+	(void)state;
+	for (uint64_t age = 7000; age <= 70000; age *= 10) {
+		struct scene scene = scene_new(3, retaining);
+
+		subscribe(&scene, 1, bytes_of(NULL, 0));
+		for (int i = 0; i < 4; i++) {
+			mesh_sleep(scene.mesh, 5000);
+			produce(&scene, 1, 400 * 1024);
+			run(&scene);
+			acknowledge(&scene, 1, scene.written);
+		}
+		subscribe_with(&scene, 2, from(ORIGIN_AGE, age));
+		assert_true(producer_first(scene.producer) > 0 && scene.next[2] == 4);
+		assert_int_equal(scene.missed[2] > 0, age > 7000);
+		scene_free(&scene);
+	}
+}
+
 /* Two consumers start at the end and leave. The older records stay in the backlog for a later consumer. */
 static void unread_records_stay_in_the_backlog(void **state)
 {
@@ -267,6 +287,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_late_consumer_starts_at_the_requested_offset),
+		cmocka_unit_test(a_start_by_age_misses_only_the_dropped_records_of_that_age),
 		cmocka_unit_test(unread_records_stay_in_the_backlog),
 		cmocka_unit_test(a_slow_consumer_blocks_only_when_the_window_is_full),
 		cmocka_unit_test(other_policies_drop_the_oldest_records_and_report_a_gap),

@@ -1,0 +1,113 @@
+/*
+ * token_list.c - see token_list.h.
+ */
+#include "mesh/access/token_list.h"
+
+#include "core/base/memory.h"
+#include "core/base/text.h"
+
+#define SPACES " \t\r"
+
+/* Returns an empty word at the end of the line, or at a comment. */
+static struct bytes take_word(struct bytes *line)
+{
+	text_span(line, SPACES);
+	return text_starts_with(*line, "#") ? bytes_of(NULL, 0) : text_take(line, SPACES);
+}
+
+static const char *problem_of_permission(struct bytes word)
+{
+	return text_is(word, TOKEN_METRICS) || text_is(word, TOKEN_STATUS) ? NULL : permission_problem(word);
+}
+
+static const char *problem_of_token(const struct token_list *list, struct bytes token)
+{
+	bool is_valid = token.size >= TOKEN_SIZE_MIN && token.size <= TOKEN_SIZE_MAX;
+
+	for (size_t i = 0; i < token.size; i++)
+		is_valid &= token.data[i] > ' ' && token.data[i] <= '~';
+	/* A long permission on a line of its own would be a guessable token that allows everything. */
+	if (!problem_of_permission(token))
+		return "a permission must follow its token, on the same line";
+	if (!is_valid)
+		return "a token has 32 to 4096 ASCII characters without spaces, such as the output of 'openssl rand -hex 32'";
+	if (token_list_find(list, token))
+		return "an earlier line has the same token";
+	return list->count == TOKEN_COUNT_MAX ? "a file has at most 1024 tokens" : NULL;
+}
+
+static bool add_line(struct token_list *list, struct bytes line, struct token_fault *fault)
+{
+	struct bytes word = take_word(&line);
+
+	if (word.size == 0)
+		return true;
+	fault->word = 1;
+	fault->text = problem_of_token(list, word);
+	if (fault->text)
+		return false;
+	if (word.data[0] == '"' || word.data[0] == '\'')
+		list->quoted_line = fault->line;
+	list->grant = memory_grow(list->grant, &list->capacity, list->count + 1, sizeof *list->grant);
+	struct token_grant *grant = &list->grant[list->count++];
+
+	*grant = (struct token_grant){.hash = id_hash(word)};
+	for (word = take_word(&line); word.size > 0; word = take_word(&line)) {
+		fault->word++;
+		fault->text = problem_of_permission(word);
+		if (fault->text)
+			return false;
+		buffer_append(&grant->permissions, word);
+		buffer_append(&grant->permissions, bytes_of_text(" "));
+	}
+	if (grant->permissions.size == 0)
+		buffer_append(&grant->permissions, bytes_of_text("all "));
+	return true;
+}
+
+bool token_list_parse(struct bytes text, struct token_list *out, struct token_fault *fault)
+{
+	*out = (struct token_list){.count = 0};
+	for (fault->line = 1; text.size > 0; fault->line++)
+		if (!add_line(out, text_take(&text, "\n"), fault))
+			return false;
+	*fault = (struct token_fault){.text = "it has no token; a line that starts with # is a comment"};
+	return out->count > 0;
+}
+
+void token_list_fini(struct token_list *list)
+{
+	for (size_t i = 0; i < list->count; i++)
+		buffer_fini(&list->grant[i].permissions);
+	memory_free(list->grant);
+	*list = (struct token_list){.count = 0};
+}
+
+const struct token_grant *token_list_find(const struct token_list *list, struct bytes token)
+{
+	const struct id hash = id_hash(token);
+
+	for (size_t i = 0; i < list->count; i++)
+		if (id_equal_secret(&hash, &list->grant[i].hash))
+			return &list->grant[i];
+	return NULL;
+}
+
+bool token_grants(const struct token_grant *grant, enum access_verb verb, const struct access_target *target)
+{
+	for (struct bytes rest = buffer_bytes(&grant->permissions); rest.size > 0;)
+		if (permission_grants(text_take(&rest, " "), verb, target))
+			return true;
+	return false;
+}
+
+bool token_grants_report(const struct token_grant *grant, const char *report)
+{
+	for (struct bytes rest = buffer_bytes(&grant->permissions); rest.size > 0;) {
+		struct bytes word = text_take(&rest, " ");
+
+		if (text_is(word, "all") || text_is(word, report))
+			return true;
+	}
+	return false;
+}

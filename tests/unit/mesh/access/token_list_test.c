@@ -1,0 +1,74 @@
+/*
+ * token_list_test.c - the syntax of a token file, and what each token allows.
+ */
+#include "mesh/access/token_list.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#define ONE "11111111111111111111111111111111"
+#define TWO "2222222222222222#2222222222222222"
+#define THREE "33333333333333333333333333333333"
+
+static void a_token_has_the_permissions_of_its_line(void **state)
+{
+	const struct access_target hooks = {"stream", "hooks"}, conf = {"map", "conf"};
+	struct token_fault fault;
+	struct token_list list;
+
+	(void)state;
+	assert_true(token_list_parse(bytes_of_text("# tokens\r\n\r\n " ONE " # read:map/conf\r\n" TWO
+						   "\twrite:stream/hooks  read:map/*\r\n" THREE " metrics"),
+		&list, &fault));
+	const struct token_grant *one = token_list_find(&list, bytes_of_text(ONE));
+	const struct token_grant *two = token_list_find(&list, bytes_of_text(TWO));
+	const struct token_grant *three = token_list_find(&list, bytes_of_text(THREE));
+
+	assert_true(token_grants(one, ACCESS_SERVE, &conf) && token_grants_report(one, TOKEN_STATUS));
+	assert_true(token_grants(two, ACCESS_WRITE, &hooks) && token_grants(two, ACCESS_READ, &conf));
+	assert_false(token_grants(two, ACCESS_READ, &hooks) || token_grants(two, ACCESS_WRITE, &conf));
+	assert_false(token_grants_report(two, TOKEN_METRICS));
+	assert_true(token_grants_report(three, TOKEN_METRICS));
+	assert_false(token_grants_report(three, TOKEN_STATUS) || token_grants(three, ACCESS_READ, &conf));
+	assert_null(token_list_find(&list, bytes_of_text("")));
+	token_list_fini(&list);
+}
+
+static void a_fault_names_its_line_and_word(void **state)
+{
+	static const struct {
+		const char *text, *cause;
+		size_t line, word;
+	} cases[] = {
+		{"", "no token", 0, 0},
+		{"################################\n", "no token", 0, 0},
+		{ONE "\nshort\n", "32 to 4096", 2, 1},
+		{ONE "\n" ONE " metrics", "same token", 2, 1},
+		{ONE " metrics " TWO, "VERB:KIND/NAME", 1, 3},
+		{ONE " work:pqueue/jobs", "only to streams", 1, 2},
+		{ONE "\n\twrite:stream/a-name-that-is-long-enough\n", "same line", 2, 1},
+	};
+	struct token_fault fault;
+	struct token_list list;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		assert_false(token_list_parse(bytes_of_text(cases[i].text), &list, &fault));
+		assert_non_null(strstr(fault.text, cases[i].cause));
+		assert_int_equal(fault.line, cases[i].line);
+		assert_int_equal(fault.word, cases[i].word);
+		token_list_fini(&list);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_token_has_the_permissions_of_its_line),
+		cmocka_unit_test(a_fault_names_its_line_and_word),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -273,7 +273,7 @@ $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S Makefile
 endif
 
 # These sources need LMDB, libmicrohttpd, libtasn1 or zlib. Only the programs that use them link them, and load those libraries.
-UNSHARED := lib/disk/raftlog/% lib/disk/rekey/% lib/disk/inotify/% lib/io/tdx/% %/http_server.c \
+UNSHARED := lib/disk/raftlog/% lib/disk/rekey/% lib/disk/inotify/% lib/io/tdx/% %/http_server.c %/http_gzip.c \
 	cmd/shared/host/% cmd/shared/kinds/% cmd/shared/locks/%
 SO_SRC := $(filter-out $(UNSHARED),$(LIB_SRC) $(COMMON_SRC))
 

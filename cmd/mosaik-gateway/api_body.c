@@ -205,6 +205,21 @@ static bool refuse_unknown(const struct api_rule *table, struct bytes name, uint
 	return false;
 }
 
+/*
+ * Whether a null with this name means "not given". It must not remove a JSON value or the condition of a write.
+ * A typed client also sends null for members that only other steps of a transaction have. at: from find_member.
+ */
+static bool omits(const struct api_rule *table, struct bytes name, size_t at, const struct api_value member[API_MEMBERS])
+{
+	const uint64_t kept = API_BIT(API_PRIORITY) | API_BIT(API_KEY) | API_BIT(API_VALUE) | API_BIT(API_FROM) |
+		API_BIT(API_TO) | API_BIT(API_IF_REVISION);
+	bool is_base64;
+
+	if (at == API_MEMBERS)
+		return table == rules && find_member(rules, name, UINT64_MAX, &is_base64) < API_MEMBERS;
+	return table != rules || !(kept & API_BIT(at)) || member[at].name || text_ends_with(name, BASE64_SUFFIX);
+}
+
 bool api_body_read_by(const struct api_rule *table, struct bytes object, struct api_form form,
 	struct api_value member[API_MEMBERS], struct api_error *error)
 {
@@ -216,16 +231,14 @@ bool api_body_read_by(const struct api_rule *table, struct bytes object, struct 
 	while (document_next_member(&object, &name, &json)) {
 		size_t at = find_member(table, name, form.required | form.optional, &is_base64);
 
+		if (text_is(json, "null") && omits(table, name, at, member))
+			continue;
 		if (at == API_MEMBERS)
 			return refuse_unknown(table, name, form.required | form.optional, error);
-		/* null omits an option, but must not remove the condition of a write. */
-		if ((is_base64 || table[at].syntax != SYNTAX_DATA) && &table[at] != &rules[API_IF_REVISION] &&
-			text_is(json, "null"))
-			continue;
-		if (member[at].name)
+		if (member[at].name && !text_is(member[at].json, "null"))
 			return api_fail(error, 400, "usage", "'%s' and '%s_b64' cannot be combined", table[at].name,
 				table[at].name);
-		member[at] = (struct api_value){.json = json, .is_base64 = is_base64};
+		member[at] = (struct api_value){.json = json, .encoding = is_base64 ? API_IS_BASE64 : API_IS_JSON};
 		if (!read_value(&table[at], &member[at], error))
 			return false;
 	}
@@ -258,16 +271,30 @@ static bool decode_base64(const struct api_value *value, enum type type, struct 
 		api_fail(error, 400, "operand", "'%s_b64' must be base64 with padding", value->name);
 }
 
+bool api_value_next(struct bytes *rest, struct api_value *element)
+{
+	if (element->encoding != API_IS_PLAIN)
+		return document_element(rest, &element->json);
+	if (rest->size == 0)
+		return false;
+	element->json = text_take(rest, "\n");
+	return true;
+}
+
 bool api_value_text(const struct api_value *value, enum type type, struct buffer *out, struct api_error *error)
 {
 	struct bytes json = value->json;
 
-	if (value->is_base64)
+	if (value->encoding == API_IS_PLAIN) {
+		buffer_append(out, json);
+		return true;
+	}
+	if (value->encoding == API_IS_BASE64)
 		return decode_base64(value, type, out, error);
 	if (type == TYPE_BYTES || type == TYPE_STR)
 		return document_text(json, out) ||
-			api_fail(error, 400, "operand", "'%s' must be a string, because its type is %s", value->name,
-				type_name(type));
+			api_fail(error, 400, "operand", "%s'%s' must be a string, because its type is %s",
+				value->number > 0 ? "each element of " : "", value->name, type_name(type));
 	/* Large numbers are quoted. No number needs an escape. */
 	if (type != TYPE_JSON && type != TYPE_BOOL && json.data[0] == '"')
 		json = bytes_of(json.data + 1, json.size - 2);

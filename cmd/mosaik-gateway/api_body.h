@@ -89,10 +89,16 @@ struct api_rule {
 	uint64_t least, most; /* of api_value.number */
 };
 
+enum api_encoding {
+	API_IS_JSON,
+	API_IS_BASE64, /* a JSON string in NAME_b64 */
+	API_IS_PLAIN /* no JSON, but the bytes themselves; the elements of an array are lines */
+};
+
 struct api_value {
 	const char *name; /* NULL: the member is absent. An option that is null or false counts as absent */
 	struct bytes json; /* borrowed from the object */
-	bool is_base64; /* it was given as NAME_b64 */
+	enum api_encoding encoding;
 	uint64_t number; /* of a number; msec of a duration; the elements of an array; 1 for true */
 };
 
@@ -111,6 +117,8 @@ void api_body_put_seconds(struct bytes json, struct buffer *out);
 /* Returns false unless exactly one of the two members is present. */
 bool api_body_has_either(const struct api_value member[API_MEMBERS], enum api_member a, enum api_member b,
 	struct api_error *error);
+/* Moves the next element of an array from *rest to element->json. *element starts as a copy of the array. */
+bool api_value_next(struct bytes *rest, struct api_value *element);
 /* Appends a key, value or priority as it would be typed on the command line. Returns false if its JSON type does not fit. */
 bool api_value_text(const struct api_value *value, enum type type, struct buffer *out, struct api_error *error);
 

@@ -7,16 +7,8 @@
 #include <strings.h>
 
 #include "core/base/address.h"
-
-#define SCHEME "Bearer "
-
-bool api_guard_is_token(struct bytes token)
-{
-	for (size_t i = 0; i < token.size; i++)
-		if (token.data[i] <= ' ' || token.data[i] > '~')
-			return false;
-	return token.size >= API_TOKEN_MIN && token.size <= API_TOKEN_MAX;
-}
+#include "core/base/base64.h"
+#include "core/base/text.h"
 
 static bool is_local_host(const char *host)
 {
@@ -30,29 +22,42 @@ static bool is_local_host(const char *host)
 	return strcasecmp(text, "localhost:1") == 0 || (address_parse(text, &address) == OK && address_is_loopback(&address));
 }
 
-static bool has_token(const struct id *token, const char *field, struct api_error *error)
+static bool skip_scheme(struct bytes *field, const char *scheme)
 {
-	struct id given;
+	size_t size = strlen(scheme);
 
-	if (!field || strncasecmp(field, SCHEME, strlen(SCHEME)) != 0)
-		return api_fail(error, 401, "token", "the header 'Authorization: Bearer TOKEN' is missing");
-	field += strlen(SCHEME);
-	field += strspn(field, " ");
-	size_t size = strlen(field);
-
-	while (size > 0 && strchr(" \t\r", field[size - 1]))
-		size--;
-	given = id_hash(bytes_of(field, size));
-	return id_equal_secret(&given, token) || api_fail(error, 401, "token", "the token is wrong");
+	if (field->size < size || strncasecmp((const char *)field->data, scheme, size) != 0)
+		return false;
+	*field = text_trim(bytes_of(field->data + size, field->size - size), " \t\r");
+	return true;
 }
 
-bool api_guard_admits(const struct id *token, const struct api_caller *caller, struct api_error *error)
+/* In Basic authentication, the token is the password, and the user is ignored. */
+static bool find_token(const struct token_list *tokens, struct bytes field, const struct token_grant **grant,
+	struct api_error *error)
 {
+	struct buffer credentials = {0};
+
+	if (skip_scheme(&field, "Basic ")) {
+		field = base64_decode(field, &credentials) ? buffer_bytes(&credentials) : bytes_of(NULL, 0);
+		(void)text_take(&field, ":");
+	} else if (!skip_scheme(&field, "Bearer ")) {
+		return api_fail(error, 401, "token", "the header 'Authorization: Bearer TOKEN' is missing");
+	}
+	*grant = token_list_find(tokens, field);
+	buffer_fini_secret(&credentials);
+	return *grant || api_fail(error, 401, "token", "the token is wrong");
+}
+
+bool api_guard_admits(const struct token_list *tokens, const struct api_caller *caller, const struct token_grant **grant,
+	struct api_error *error)
+{
+	*grant = NULL;
 	if (caller->posts && caller->origin)
 		return api_fail(error, 403, "origin",
 			"a POST must have no Origin header, because web sites may not use the gateway");
-	if (!id_is_zero(token))
-		return has_token(token, caller->authorization, error);
+	if (tokens->count > 0)
+		return find_token(tokens, bytes_of_text(caller->authorization ? caller->authorization : ""), grant, error);
 	return (caller->host && is_local_host(caller->host)) ||
 		api_fail(error, 403, "origin", "without a token, the Host header must be localhost or a loopback address");
 }

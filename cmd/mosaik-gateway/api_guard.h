@@ -7,19 +7,16 @@
 #ifndef CMD_GATEWAY_API_GUARD_H
 #define CMD_GATEWAY_API_GUARD_H
 
-#include "core/base/id.h"
 #include "cmd/mosaik-gateway/api_error.h"
-
-#define API_TOKEN_MIN 32 /* characters */
-#define API_TOKEN_MAX 4096
+#include "mesh/access/token_list.h"
 
 struct api_caller {
 	bool posts;
 	const char *host, *origin, *authorization; /* NULL: absent */
 };
 
-bool api_guard_is_token(struct bytes token); /* within the limits, and visible ASCII */
-/* token: the id_hash of the required token; zero: none. */
-bool api_guard_admits(const struct id *token, const struct api_caller *caller, struct api_error *error);
+/* tokens: empty if none is required. Sets *grant to the caller's entry in that list, or to NULL. */
+bool api_guard_admits(const struct token_list *tokens, const struct api_caller *caller, const struct token_grant **grant,
+	struct api_error *error);
 
 #endif

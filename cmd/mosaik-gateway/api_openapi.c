@@ -75,8 +75,8 @@ static void name_operation(const char *kind, const char *verb, char out[TEXT_SIZ
 	size_t size = (size_t)snprintf(out, TEXT_SIZE, "%s", kind);
 
 	for (const char *at = verb; *at != '\0' && size + 1 < TEXT_SIZE; at++)
-		if (*at != '-')
-			out[size++] = (char)(at == verb || at[-1] == '-' ? toupper(*at) : *at);
+		if (isalpha(*at))
+			out[size++] = (char)(at == verb || !isalpha(at[-1]) ? toupper(*at) : *at);
 	out[size] = '\0';
 }
 
@@ -86,11 +86,18 @@ static void put_route(const char *kind, const struct api_route *route, struct bu
 	char id[TEXT_SIZE], text[2 * TEXT_SIZE];
 
 	snprintf(text, sizeof text, "/v1/%s/{name}/%s%s", kind, route->name, ends ? API_JSON_SUFFIX : "");
-	put_literal(out, text, "{'post':{'parameters':[{'$ref':'#/components/parameters/name'}]");
+	put_literal(out, text, "{'post':{'parameters':[{'$ref':'#/components/parameters/name'}");
+	if (strcmp(route->name, API_ADD_RAW) == 0)
+		put_literal(out, NULL, "{'name':'priority','in':'query','schema':{'type':'string','default':'0'}}");
+	json_put_close(out, "]");
 	name_operation(kind, route->name, id);
 	snprintf(text, sizeof text, "Works like mosaik-%s %s.", kind, route->name);
 	put_names(kind, id, route->summary ? route->summary : text, out);
-	if (route->form.required | route->form.optional) {
+	if (api_route_media(route) != API_TAKES_JSON) {
+		put_literal(out, "requestBody",
+			"{'required':true,'content':{'application/octet-stream':"
+			"{'schema':{'type':'string','format':'binary'}}}}");
+	} else if (route->form.required | route->form.optional) {
 		snprintf(text, sizeof text, "%c%sBody", toupper(id[0]), id + 1);
 		api_schema_put_request(text, route, schemas);
 		put_literal(out, "requestBody", route->form.required ? "{'required':true" : "{");
@@ -110,7 +117,7 @@ void api_openapi_put(struct buffer *out)
 	put_literal(out, NULL,
 		"{'openapi':'3.0.3','info':{'title':'mosaik gateway','version':'" MOSAIK_VERSION "',"
 		"'description':'See mosaik-gateway(1). For bytes that are not UTF-8, NAME_b64 replaces the member NAME.'},"
-		"'security':[{'token':[]}],'paths':{");
+		"'security':[{'token':[]},{'password':[]}],'paths':{");
 	for (size_t i = 0; i < sizeof reports / sizeof *reports; i++)
 		put_report(&reports[i], out);
 	for (unsigned kind = 0; kind < API_KINDS; kind++)
@@ -118,7 +125,8 @@ void api_openapi_put(struct buffer *out)
 			put_route(api_kind_name(kind), route, &schemas, out);
 	json_put_close(out, "}");
 	put_literal(out, "components",
-		"{'securitySchemes':{'token':{'type':'http','scheme':'bearer'}},"
+		"{'securitySchemes':{'token':{'type':'http','scheme':'bearer'},"
+		"'password':{'type':'http','scheme':'basic','description':'Any user, with a token as the password.'}},"
 		"'parameters':{'name':{'name':'name','in':'path','required':true,'schema':{'type':'string'}}},"
 		"'responses':{'Failure':{'description':'An error, a missing entry or a failed condition. "
 		"A store that does not exist gives 404 with no-store, and one that is down 503 with no-replica.',"

@@ -236,7 +236,7 @@ static bool add_record(const struct api_value *value, struct buffer *out, struct
 
 	cbor_put_buffer(out, &record);
 	if (is_valid && out->size > STREAM_BATCH_MAX)
-		return api_fail(error, 400, "too-large",
+		return api_fail(error, value->encoding == API_IS_PLAIN ? 413 : 400, "too-large",
 			"the records, with up to 5 bytes between each two, exceed the limit of %u bytes", STREAM_RECORD_MAX);
 	return is_valid;
 }
@@ -248,7 +248,7 @@ bool api_operands_records(const struct api_request *request, struct buffer *out,
 
 	if (!element.name)
 		return add_record(&request->member[API_DATA], out, error);
-	while (document_element(&rest, &element.json))
+	while (api_value_next(&rest, &element))
 		if (!add_record(&element, out, error))
 			return false;
 	return true;

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "core/base/text.h"
 #include "io/os/host.h"
 #include "mesh/discovery/card.h"
 #include "stores/pool/pool_settings.h"
@@ -29,7 +30,7 @@ static bool refuse_verb(unsigned kind, const char *name, struct api_error *error
 	return false;
 }
 
-static bool read_verb(const char *name, struct api_request *request, struct api_form *form, struct api_error *error)
+static bool read_verb(const char *name, struct api_request *request, struct api_error *error)
 {
 	struct bytes wanted = api_framing_stem(name);
 
@@ -45,26 +46,33 @@ static bool read_verb(const char *name, struct api_request *request, struct api_
 				route->action != API_DO_STREAM_INFO && route->action != API_DO_MARK;
 		request->party = route->action == API_DO_CREATE || route->action == API_DO_DESTROY ? API_ASKS_REGISTRY
 												   : API_ASKS_TARGET;
-		*form = route->form;
+		request->route = route;
 		return true;
 	}
 	return refuse_verb(request->kind, name, error);
 }
 
+/* encoded: not empty. Returns false at a % without two hexadecimal digits. */
+static bool take_decoded(struct bytes *encoded, uint8_t *out)
+{
+	size_t size = encoded->data[0] == '%' ? 3 : 1;
+
+	*out = encoded->data[0];
+	if (size > encoded->size || (size > 1 && !bytes_get_hex(bytes_of(encoded->data + 1, 2), out)))
+		return false;
+	*encoded = bytes_of(encoded->data + size, encoded->size - size);
+	return true;
+}
+
 static bool read_name(struct bytes encoded, struct api_request *request, struct api_error *error)
 {
 	uint8_t *name = (uint8_t *)request->name;
-	size_t size = 0, at = 0;
+	size_t size = 0;
 
-	for (; at < encoded.size && size < API_NAME_MAX; size++) {
-		name[size] = encoded.data[at++];
-		if (name[size] != '%')
-			continue;
-		if (encoded.size - at < 2 || !bytes_get_hex(bytes_of(encoded.data + at, 2), &name[size]))
+	for (; encoded.size > 0 && size < API_NAME_MAX; size++)
+		if (!take_decoded(&encoded, &name[size]))
 			return api_fail(error, 400, "route", "a %% in a name must be followed by two hexadecimal digits");
-		at += 2;
-	}
-	if (size == 0 || at < encoded.size)
+	if (size == 0 || encoded.size > 0)
 		return api_fail(error, 400, "route", "a name must have 1 to %d bytes", API_NAME_MAX);
 	if (memchr(name, ' ', size) || !bytes_are_utf8(bytes_of(name, size)) || !card_is_name(bytes_of(name, size)))
 		return api_fail(error, 400, "route", "a name must be UTF-8 without spaces or control characters");
@@ -72,22 +80,72 @@ static bool read_name(struct bytes encoded, struct api_request *request, struct 
 		api_fail(error, 400, "route", "the name of a lock cannot start with /");
 }
 
-static bool read_path(const char *path, struct api_request *request, struct api_form *form, struct api_error *error)
+bool api_request_read_path(const char *path, struct api_request *request, struct api_error *error)
 {
 	const char *kind = strncmp(path, PREFIX, strlen(PREFIX)) == 0 ? path + strlen(PREFIX) : "";
 	const char *first = strchr(kind, '/'), *last = strrchr(kind, '/');
 
+	*request = (struct api_request){.verb = NULL};
 	if (!first || !last || first == last)
 		return api_fail(error, 400, "route", "the path of a POST must be /v1/KIND/NAME/VERB");
 	while (!bytes_equal(bytes_of(kind, (size_t)(first - kind)), bytes_of_text(api_kind_name(request->kind))))
 		if (request->kind++ == API_STREAM)
 			return api_fail(error, 400, "route",
 				"the kind must be map, vec, set, cell, once, pqueue, lock or stream");
-	return read_verb(last + 1, request, form, error) &&
+	return read_verb(last + 1, request, error) &&
 		read_name(bytes_of(first + 1, (size_t)(last - first - 1)), request, error);
 }
 
+bool api_request_takes_priority(const char *path)
+{
+	return text_ends_with(api_framing_stem(path), "/" API_ADD_RAW);
+}
+
+bool api_request_read_priority(const char *encoded, struct api_request *request, struct api_error *error)
+{
+	for (struct bytes rest = bytes_of_text(encoded); rest.size > 0;)
+		if (!take_decoded(&rest, buffer_extend(&request->priority, 1)))
+			return api_fail(error, 400, "route", "a %% in the query must be followed by two hexadecimal digits");
+	request->member[API_PRIORITY].json = buffer_bytes(&request->priority);
+	return true;
+}
+
 /* ---- the body ---- */
+
+/* The body becomes the member that the route for JSON would have. */
+static bool read_plain(struct bytes body, struct api_request *request, struct api_error *error)
+{
+	enum api_member member = request->verb                       ? API_VALUE
+		: api_route_media(request->route) == API_TAKES_LINES ? API_RECORDS
+								     : API_DATA;
+	const struct api_rule *rule = api_body_rule(member);
+	struct api_value *value = &request->member[member];
+
+	buffer_append(&request->object, body);
+	*value = (struct api_value){.name = rule->name, .json = buffer_bytes(&request->object), .encoding = API_IS_PLAIN};
+	if (request->verb)
+		request->member[API_PRIORITY] = (struct api_value){.name = "priority",
+			.json = bytes_of_text("0"),
+			.encoding = API_IS_PLAIN};
+	for (; member == API_RECORDS && body.size > 0; value->number++)
+		(void)text_take(&body, "\n");
+	if (value->number > rule->most)
+		return api_fail(error, 413, "too-large", "the body has more than %llu lines", (unsigned long long)rule->most);
+	return value->number >= rule->least || api_fail(error, 400, "usage", "the body has no line");
+}
+
+/* null can be a key or value of the type json. It means "not given" only where that reading is impossible. */
+static void drop_nulls(struct api_request *request)
+{
+	static const enum api_member alternatives[][2] = {{API_KEY, API_KEYS}, {API_KEY, API_PREFIX}, {API_KEY, API_ALL},
+		{API_VALUE, API_VALUES}, {API_FROM, API_ABSENT}, {API_TO, API_DELETE}};
+	struct api_value *member = request->member;
+
+	for (size_t i = 0; i < sizeof alternatives / sizeof *alternatives; i++)
+		if (text_is(member[alternatives[i][0]].json, "null") &&
+			(member[alternatives[i][1]].name || request->action == API_DO_WATCH))
+			member[alternatives[i][0]] = (struct api_value){.name = NULL};
+}
 
 static bool check_combinations(const struct api_request *request, struct api_form form, struct api_error *error)
 {
@@ -144,12 +202,15 @@ static bool read_settings(struct api_request *request, struct api_form form, str
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error)
 {
 	const size_t mark = strlen(BYTE_ORDER_MARK);
-	struct api_form form = {0, 0};
 	struct document_fault fault;
 
-	*out = (struct api_request){.verb = NULL};
-	if (!read_path(path, out, &form, error))
+	if (!api_request_read_path(path, out, error))
 		return false;
+	ASSERT(out->route);
+	const struct api_form form = out->route->form;
+
+	if (api_route_media(out->route) != API_TAKES_JSON)
+		return read_plain(body, out, error);
 	if (body.size >= mark && memcmp(body.data, BYTE_ORDER_MARK, mark) == 0)
 		body = bytes_of(body.data + mark, body.size - mark);
 	if (!document_read_envelope(body.size > 0 ? body : bytes_of_text("{}"), &out->object, &fault))
@@ -158,6 +219,7 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		return read_settings(out, form, error);
 	if (!api_body_read(buffer_bytes(&out->object), form, out->member, error))
 		return false;
+	drop_nulls(out);
 	if (out->member[API_TAKEN].name || out->member[API_FAILED].name)
 		out->action = API_DO_LIST_JOBS;
 	else if (out->writes && out->member[API_PREFIX].name)
@@ -179,8 +241,17 @@ void api_request_select_json(struct api_request *request)
 void api_request_fini(struct api_request *request)
 {
 	buffer_fini(&request->object);
+	buffer_fini(&request->priority);
 	criteria_free(request->selection.criteria);
 	request->selection.criteria = NULL;
+}
+
+struct api_need api_request_need(const struct api_request *request)
+{
+	enum access_verb verb = api_request_manages(request) ? ACCESS_SERVE : request->writes ? ACCESS_WRITE : ACCESS_READ;
+	bool serves_publishers = request->action == API_DO_STREAM_INFO || request->action == API_DO_MARK;
+
+	return (struct api_need){verb, serves_publishers ? ACCESS_WRITE : verb};
 }
 
 bool api_request_manages(const struct api_request *request)

@@ -36,6 +36,7 @@ static const struct api_extra {
 	{"vec cell once", "watch", API_DO_WATCH, API_GIVES_CHANGES, {0, WATCH_OPTIONS}, WATCH_SUMMARY},
 	{"pqueue", "watch", API_DO_WATCH, API_GIVES_CHANGES, {0, WATCH_OPTIONS | FILTERS | API_BIT(API_OUTCOMES)},
 		WATCH_SUMMARY},
+	{"pqueue", API_ADD_RAW, API_DO_VERB, API_GIVES_PUSH, {0, 0}, "Add the body as one job."},
 	{"pqueue", "claim", API_DO_CLAIM, API_GIVES_CLAIM, {0, LEASE_OPTIONS | API_BIT(API_MAX) | API_BIT(API_RETRY)},
 		"Take a job under a lease."},
 	{"pqueue", "renew", API_DO_RENEW_JOB, API_GIVES_LEASE, {API_BIT(API_LEASE), 0}, RENEW_SUMMARY},
@@ -50,6 +51,9 @@ static const struct api_extra {
 	{"stream", "append", API_DO_APPEND, API_GIVES_APPEND,
 		{0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | API_BIT(API_NO_COMPRESS) | PUBLISHER_OPTIONS | MARK_OPTIONS},
 		"Commit records."},
+	{"stream", "append.raw", API_DO_APPEND, API_GIVES_APPEND, {0, 0}, "Commit the body as one record."},
+	{"stream", "append.lines", API_DO_APPEND, API_GIVES_APPEND, {0, 0},
+		"Commit each line of the body as a record, all or none."},
 	{"stream", "read", API_DO_READ, API_GIVES_RECORDS, {0, RANGE_OPTIONS | FILTER_OPTIONS | API_BIT(API_WAIT)},
 		"Read a range of records."},
 	{"stream", "info", API_DO_STREAM_INFO, API_GIVES_STREAM_INFO, {0, 0}, "Return the retained offsets and the settings."},
@@ -142,6 +146,13 @@ static enum api_answer answer_of(unsigned kind, const struct verb *verb)
 	}
 }
 
+enum api_media api_route_media(const struct api_route *route)
+{
+	const char *suffix = strchr(route->name, '.');
+
+	return !suffix ? API_TAKES_JSON : strcmp(suffix, ".lines") == 0 ? API_TAKES_LINES : API_TAKES_RAW;
+}
+
 bool api_route_has_settings(const struct api_route *route)
 {
 	return route->action == API_DO_CREATE || route->action == API_DO_EDIT;
@@ -151,6 +162,8 @@ static struct api_route route_of(const char *kind, const struct api_extra *row)
 {
 	struct api_route route = {row->name, row->action, row->answer, row->form, row->summary, NULL};
 
+	if (row->action == API_DO_VERB)
+		route.verb = verb_find(COLLECTION_PQUEUE, "add");
 	if (api_route_has_settings(&route))
 		route.form = row->action == API_DO_CREATE ? api_settings_create_form(kind) : api_settings_edit_form(kind);
 	return route;

@@ -12,6 +12,7 @@
 #define API_STREAM (COLLECTION_KINDS + 1)
 #define API_KINDS (COLLECTION_KINDS + 2)
 #define API_REGISTRY API_KINDS /* only channels have this kind */
+#define API_ADD_RAW "add.raw"
 
 enum api_action {
 	API_DO_VERB, /* a verb of verbs.h, unless another action applies */
@@ -60,6 +61,9 @@ enum api_answer {
 	API_ANSWERS
 };
 
+/* The form of a request's body, which the suffix of the route's name selects. */
+enum api_media { API_TAKES_JSON, API_TAKES_RAW, API_TAKES_LINES };
+
 struct api_route {
 	const char *name; /* of the verb */
 	enum api_action action;
@@ -71,6 +75,7 @@ struct api_route {
 
 const char *api_kind_name(unsigned kind);
 const struct api_route *api_routes(unsigned kind); /* static; ends with a row without a name */
+enum api_media api_route_media(const struct api_route *route);
 bool api_route_has_settings(const struct api_route *route); /* then its form is one of api_settings.h */
 /* Returns the member for the operand at this position of verb.spec. If the verb repeats, the next member is its array. */
 enum api_member api_operand_member(const struct verb *verb, size_t position);

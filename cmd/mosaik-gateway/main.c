@@ -13,7 +13,6 @@
 #include "core/base/encoding.h"
 #include "mesh/access/access.h"
 #include "core/base/minmax.h"
-#include "cmd/mosaik-gateway/api_guard.h"
 #include "cmd/mosaik-gateway/lock_peers.h"
 #include "cmd/mosaik-gateway/routes.h"
 #include "cmd/shared/options/notice.h"
@@ -25,39 +24,35 @@
 #define IDLE_SECONDS 60
 #define SPARE_CONNECTIONS 64 /* beyond the open requests, so that a further request can be refused with a reason */
 #define OTHER_FILES 96 /* descriptors of the node, of child processes, and of connections that are closing */
-#define TOKEN_FILE_MAX ((size_t)4 * API_TOKEN_MAX)
+#define TOKEN_FILE_MAX ((size_t)1 << 20)
 #define STOP_TIME 5000 /* msec for open requests after a signal */
 #define STOP_CHECK_INTERVAL 50 /* msec; the last byte of a response may leave without waking the loop */
 
 /* ---- starting ---- */
 
-static struct id read_token(const char *path)
+static void read_tokens(const char *path, struct token_list *out)
 {
 	struct buffer content = {0}, text = {0};
 	int reason = file_read_path(path, TOKEN_FILE_MAX, &content);
+	struct token_fault fault;
 	const char *problem;
-	struct bytes token;
 	struct stat status;
-	struct id hash;
 
 	if (reason != 0)
 		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, strerror(reason));
 	if (encoding_decode(buffer_bytes(&content), &text, &problem) != OK)
 		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, problem);
-	token = values_trimmed(TYPE_JSON, buffer_bytes(&text));
-	if (!api_guard_is_token(token))
-		fail(EXIT_CONFIG, "token", NULL,
-			"'%s' must contain one token of %d to %d ASCII characters without spaces, "
-			"such as the output of 'openssl rand -hex 32'",
-			path, API_TOKEN_MIN, API_TOKEN_MAX);
+	if (!token_list_parse(buffer_bytes(&text), out, &fault) && fault.line == 0)
+		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, fault.text);
+	if (fault.line > 0)
+		fail(EXIT_CONFIG, "token", NULL, "token file '%s', line %zu, word %zu: %s", path, fault.line, fault.word,
+			fault.text);
 	if (stat(path, &status) == 0 && (status.st_mode & S_IROTH))
 		warn("every user can read the token file '%s'; use chmod o-r", path);
-	if (token.size > 0 && (token.data[0] == '"' || token.data[0] == '\''))
-		warn("the token in '%s' includes its quotes", path);
-	hash = id_hash(token);
+	if (out->quoted_line > 0)
+		warn("the token in line %zu of '%s' includes its quotes", out->quoted_line, path);
 	buffer_fini_secret(&text);
 	buffer_fini_secret(&content);
-	return hash;
 }
 
 static struct address tcp_address(const struct gateway_settings *settings)
@@ -238,9 +233,10 @@ int main(int argc, char **argv)
 		options.at = tcp_address(settings);
 	}
 	if (settings->token_path)
-		gateway.token = read_token(settings->token_path);
+		read_tokens(settings->token_path, &gateway.tokens);
 	fit_file_limit(settings);
 	status = run(&gateway, &options);
+	token_list_fini(&gateway.tokens);
 	options_free(&command, settings);
 	return status;
 }

@@ -79,8 +79,10 @@ static bool check_route(const struct http_request *request, struct api_error *er
 {
 	if (!is_post(request) && !is_get(request))
 		return api_fail(error, 405, "route", "this path allows only %s", methods_of(request->path));
-	if (request->has_query)
-		return api_fail(error, 400, "route", "a URL must have no query; operands and options belong in the body");
+	if (request->query.count > (api_request_takes_priority(request->path) ? 1 : 0) ||
+		(request->query.count > 0 && strcmp(request->query.name, "priority") != 0))
+		return api_fail(error, 400, "route",
+			"the only query is ?priority= of add.raw; other operands and options belong in the body");
 	return is_post(request) || is_document(request->path) || inspections_serve(request->path) ||
 		api_fail(error, 400, "route",
 			"use POST /v1/KIND/NAME/VERB, or GET /v1/status, /v1/graph, /v1/locks, "
@@ -96,6 +98,9 @@ static bool check_limits(const struct gateway *gateway, const struct http_reques
 	if (request->excess == HTTP_BUFFERS_FULL)
 		return api_fail(error, 503, "busy", "the bodies of all open requests exceed the limit of %zu bytes",
 			HTTP_BUFFERED_MAX);
+	if (request->is_damaged)
+		return api_fail(error, 400, "http",
+			"the body has Content-Encoding: gzip, but is not complete and valid gzip data");
 	return !gateway->runner.is_stopping || api_fail(error, 503, "stopping", "the gateway is stopping");
 }
 
@@ -121,19 +126,46 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 {
 	const struct access_target target = channel_target(request->kind, request->name);
 	const struct access *access = node_access(gateway->catalog.node);
-	enum access_verb verb = api_request_manages(request) ? ACCESS_SERVE : request->writes ? ACCESS_WRITE : ACCESS_READ;
+	const struct api_need need = api_request_need(request);
 	char permission[PERMISSION_TEXT_SIZE];
 
 	if (request->writes && gateway->settings.read_only)
 		return api_fail(error, 403, "not-allowed", "the gateway runs with --read-only");
 	if (api_request_manages(request) && !gateway->settings.allows_create)
 		return api_fail(error, 403, "not-allowed", "the gateway runs without --allow-create");
-	if (access_may(access, verb, &target) ||
-		((request->action == API_DO_STREAM_INFO || request->action == API_DO_MARK) &&
-			access_may(access, ACCESS_WRITE, &target)))
+	if (access_may(access, need.verb, &target) || access_may(access, need.other, &target))
 		return true;
-	permission_format(verb, &target, permission);
+	permission_format(need.verb, &target, permission);
 	return api_fail(error, 403, "not-allowed", "the gateway's host certificate lacks %s", permission);
+}
+
+static bool check_token_of_post(const struct token_grant *grant, const char *path, struct api_error *error)
+{
+	char permission[PERMISSION_TEXT_SIZE];
+	struct api_request request;
+
+	if (!api_request_read_path(path, &request, error))
+		return false;
+	const struct access_target target = channel_target(request.kind, request.name);
+	const struct api_need need = api_request_need(&request);
+
+	if (token_grants(grant, need.verb, &target) || token_grants(grant, need.other, &target))
+		return true;
+	permission_format(need.verb, &target, permission);
+	return api_fail(error, 403, "not-allowed", "the token lacks %s", permission);
+}
+
+/* grant: NULL if the gateway has no tokens. Every token may read the OpenAPI document. */
+static bool check_token(const struct token_grant *grant, const struct http_request *request, struct api_error *error)
+{
+	const char *report = strcmp(request->path, METRICS_PATH) == 0 ? TOKEN_METRICS : TOKEN_STATUS;
+
+	if (!grant)
+		return true;
+	if (is_post(request))
+		return check_token_of_post(grant, request->path, error);
+	return strcmp(request->path, OPENAPI_PATH) == 0 || token_grants_report(grant, report) ||
+		api_fail(error, 403, "not-allowed", "the token lacks %s", report);
 }
 
 static void answer_health(struct gateway *gateway, struct http_exchange *exchange, const struct http_request *request)
@@ -175,6 +207,7 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 		.origin = http_request_header(exchange, "Origin"),
 		.authorization = http_request_header(exchange, "Authorization")};
 	bool is_immediate = !caller.posts && is_document(request->path);
+	const struct token_grant *grant;
 	struct api_error error;
 	struct page_file file;
 
@@ -189,8 +222,9 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 		http_respond(exchange, 200, file.content_type, file.content);
 	} else if (is_health_check(request)) {
 		answer_health(gateway, exchange, request);
-	} else if (!api_guard_admits(&gateway->token, &caller, &error) || !check_route(request, &error) ||
-		!check_limits(gateway, request, &error) || (!is_immediate && !check_capacity(gateway, &error))) {
+	} else if (!api_guard_admits(&gateway->tokens, &caller, &grant, &error) || !check_route(request, &error) ||
+		!check_token(grant, request, &error) || !check_limits(gateway, request, &error) ||
+		(!is_immediate && !check_capacity(gateway, &error))) {
 		refuse(exchange, request, &error);
 	} else if (is_immediate) {
 		answer_document(gateway, exchange, request->path);
@@ -209,6 +243,7 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 	} else if (is_get(request)) {
 		inspections_add(gateway->inspections, request->path, wants_json, exchange);
 	} else if (api_request_read(request->path, request->body, &parsed, &error) &&
+		(request->query.count == 0 || api_request_read_priority(request->query.value, &parsed, &error)) &&
 		check_permission(gateway, &parsed, &error) && check_waiting(gateway, &parsed, &error)) {
 		if (wants_json)
 			api_request_select_json(&parsed);

@@ -7,13 +7,14 @@
 #include "cmd/mosaik-gateway/inspection.h"
 #include "cmd/mosaik-gateway/settings.h"
 #include "cmd/mosaik-gateway/task.h"
+#include "mesh/access/token_list.h"
 
 #define GATEWAY_HEAD_MAX ((size_t)16 << 10) /* bytes */
 #define GATEWAY_BODY_MAX ((size_t)8 << 20) /* the largest command fits, even if JSON escapes each of its bytes */
 
 struct gateway {
 	struct gateway_settings settings;
-	struct id token; /* see api_guard_admits */
+	struct token_list tokens; /* empty: none is required */
 	struct catalog_client catalog;
 	struct task_runner runner;
 	struct inspections *inspections;

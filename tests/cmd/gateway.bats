@@ -149,6 +149,16 @@ load gateway
 	grep -q 'includes its quotes' quoted.err
 }
 
+@test "every route needs its permission of a token, which is checked before the body" {
+	daemon 'map m'
+	(umask 077 && python3 -B "$BATS_TEST_DIRNAME/gateway_tokens.py" file >tokens)
+	ready mosaik-gateway --listen 127.0.0.1:0 --token-file tokens >url
+	GATEWAY=$(<url) python3 -B "$BATS_TEST_DIRNAME/gateway_tokens.py"
+	printf '%032d read:map/m\n%032d %032d\n' 1 2 3 >tokens
+	run -78 mosaik-gateway --listen 127.0.0.1:0 --token-file tokens
+	[[ $output == *'line 2, word 2: a permission is'* && $output != *000000* ]]
+}
+
 @test "pipelined requests on many connections are answered in order" {
 	daemon 'map m'
 	gateway g

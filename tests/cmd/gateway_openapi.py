@@ -16,9 +16,10 @@ SPECIFICATION = Path("/usr/share/openapi-specification/schemas/v3.0/schema.yaml"
 BINARY = "/w=="
 
 
-def send(method: str, path: str, body: dict | None = None) -> http.client.HTTPResponse:
+def send(method: str, path: str, body: dict | bytes | None = None) -> http.client.HTTPResponse:
     connection = http.client.HTTPConnection(os.environ["GATEWAY"].removeprefix("http://"))
-    connection.request(method, path, json.dumps(body) if body else None, {"Authorization": f"Bearer {os.environ['TOKEN']}"})
+    data = json.dumps(body) if body and isinstance(body, dict) else body or None
+    connection.request(method, path, data, {"Authorization": f"Bearer {os.environ['TOKEN']}"})
     return connection.getresponse()
 
 
@@ -48,10 +49,12 @@ class Gateway:
         self.watches: list[tuple[http.client.HTTPResponse, dict]] = []
         assert len({one["operationId"] for path in self.paths.values() for one in path.values()}) == len(self.paths)
 
-    def request(self, path: str, expected: int, body: dict, name: str = "s") -> Any:
+    def request(self, path: str, expected: int, body: dict | bytes, name: str = "s") -> Any:
         print(path, body)
         (method, operation), = self.paths[path].items()
-        if body or operation.get("requestBody", {}).get("required"):
+        if isinstance(body, bytes):
+            assert "application/octet-stream" in operation["requestBody"]["content"]
+        elif body or operation.get("requestBody", {}).get("required"):
             jsonschema.Draft4Validator(operation["requestBody"]["content"]["application/json"]["schema"]).validate(body)
         response = send(method.upper(), path.format(name=name), body)
         assert response.status == expected, response.read()
@@ -134,6 +137,8 @@ def use_small_kinds(call: Gateway) -> None:
 
 
 def use_queue(call: Gateway) -> None:
+    call.request("/v1/pqueue/{name}/add.raw.json", 200, b"x")
+    call("pqueue take")
     call("pqueue add", priority=1, value="x")
     call("pqueue push", priority=2, key="a", value="x")
     call("pqueue push", 409, priority=2, key="a", value="y")
@@ -175,6 +180,8 @@ def use_stream(call: Gateway) -> None:
     assert call("stream mark", as_="outbox") == {"mark": 3, "mark_str": "3"}
     call("stream append", data='{"id":"9007199254740993"}', as_="outbox", number_by="id", after_mark="3")
     assert call("stream mark", as_="outbox")["mark_str"] == "9007199254740993"
+    assert call.request("/v1/stream/{name}/append.raw.json", 200, b"a\nb")["added"] == 1
+    assert call.request("/v1/stream/{name}/append.lines.json", 200, b"a\nb")["added"] == 2
 
 
 def use_pool(call: Gateway) -> None:

@@ -64,6 +64,17 @@ static bool encode(const struct api_request *request, enum type type, struct buf
 	return is_valid;
 }
 
+static void check_guard(const char *field)
+{
+	const struct token_list none = {0}, one = {&(struct token_grant){.hash = {{1}}}, .count = 1};
+	const struct token_grant *grant;
+	struct api_error error;
+
+	ASSERT(!api_guard_admits(&one, &(struct api_caller){.authorization = field}, &grant, &error));
+	if (!api_guard_admits(&none, &(struct api_caller){.host = field}, &grant, &error))
+		check_refusal(&error);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const uint8_t *end = size > 1 ? memchr(data + 1, '\n', size - 1) : NULL;
@@ -84,9 +95,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		!encode(&request, (enum type)(data[0] % TYPES), &out, &error))
 		check_refusal(&error);
 	(void)api_framing_wants_json(path, field);
-	ASSERT(!api_guard_admits(&(struct id){{1}}, &(struct api_caller){.authorization = field}, &error));
-	if (!api_guard_admits(&(struct id){{0}}, &(struct api_caller){.host = field}, &error))
+	if (api_request_takes_priority(path) && !api_request_read_priority(field, &request, &error))
 		check_refusal(&error);
+	check_guard(field);
 	api_request_fini(&request);
 	buffer_fini(&text);
 	buffer_fini(&out);

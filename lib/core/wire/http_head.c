@@ -29,6 +29,12 @@ static bool is_word(const char *text, const char *word)
 	return starts_with(text, word) && text[strlen(word)] == '\0';
 }
 
+/* libmicrohttpd 0.9 leaves the white space after a value. */
+static bool is_padded_word(const char *text, const char *word)
+{
+	return starts_with(text, word) && consists_of(text + strlen(word), " \t");
+}
+
 static void refuse(struct http_head *head, unsigned status, const char *fault)
 {
 	head->status = status;
@@ -99,6 +105,10 @@ void http_head_add_field(struct http_head *head, const char *name, const char *v
 		if (head->coding)
 			refuse(head, 400, "a request must have at most one Transfer-Encoding header");
 		head->coding = value;
+	} else if (is_word(name, "content-encoding") && !is_padded_word(value, "") && !is_padded_word(value, "identity")) {
+		if (head->is_gzip || !(is_padded_word(value, "gzip") || is_padded_word(value, "x-gzip")))
+			refuse(head, 415, "the only supported Content-Encoding is gzip");
+		head->is_gzip = true;
 	}
 }
 

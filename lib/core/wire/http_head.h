@@ -17,6 +17,7 @@ struct http_head {
 	const char *path; /* the target without its scheme and host */
 	char host[HTTP_HOST_SIZE]; /* from the target, or else from the Host field; may be empty */
 	const char *host_field, *length, *coding; /* the last values of Host, Content-Length and Transfer-Encoding, or NULL */
+	bool is_gzip; /* by Content-Encoding; any other coding of the content is a fault */
 };
 
 void http_head_add_field(struct http_head *head, const char *name, const char *value);

@@ -20,6 +20,7 @@
 
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "io/runtime/http_gzip.h"
 #include "io/runtime/http_socket.h"
 
 #define DISPLACED_MAX 16u /* connections that are shut down and not closed yet */
@@ -65,6 +66,7 @@ struct http_exchange {
 	bool has_failed; /* see http_outcome.is_aborted */
 	struct http_request request;
 	struct buffer body;
+	struct http_gzip *gzip; /* while a compressed body arrives; it is charged to body_bytes */
 	size_t received; /* bytes of the body, including discarded ones */
 	size_t charged; /* to body_bytes. The owner keeps what it has parsed, so this lasts as long as the exchange */
 	uint64_t began_at, polled_until; /* msec of the loop */
@@ -101,8 +103,16 @@ static void drop_output(struct http_exchange *exchange)
 	buffer_fini(&exchange->output);
 }
 
+static void drop_gzip(struct http_exchange *exchange)
+{
+	exchange->server->body_bytes -= exchange->gzip ? HTTP_GZIP_MEMORY : 0;
+	http_gzip_free(exchange->gzip);
+	exchange->gzip = NULL;
+}
+
 static void free_exchange(struct http_exchange *exchange)
 {
+	drop_gzip(exchange);
 	exchange->server->accepted -= exchange->is_accepted;
 	exchange->server->body_bytes -= exchange->charged;
 	buffer_fini(&exchange->body);
@@ -288,6 +298,15 @@ static enum MHD_Result add_field(void *head, enum MHD_ValueKind kind, const char
 	return MHD_YES;
 }
 
+static enum MHD_Result add_argument(void *self, enum MHD_ValueKind kind, const char *name, const char *value)
+{
+	struct http_query *query = self;
+
+	(void)kind;
+	*query = (struct http_query){query->count + 1, name, value ? value : ""};
+	return MHD_YES;
+}
+
 static enum MHD_Result receive_head(struct http_exchange *exchange)
 {
 	struct http_server *server = exchange->server;
@@ -299,7 +318,7 @@ static enum MHD_Result receive_head(struct http_exchange *exchange)
 	uint64_t size = head->length ? strtoull(head->length, NULL, 10) : 0;
 
 	exchange->request.path = head->path;
-	exchange->request.has_query = MHD_get_connection_values(handle, MHD_GET_ARGUMENT_KIND, NULL, NULL) > 0;
+	(void)MHD_get_connection_values(handle, MHD_GET_ARGUMENT_KIND, add_argument, &exchange->request.query);
 	exchange->request.head_size = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 	exchange->request.excess = size > server->options.body_max ? HTTP_BODY_TOO_LARGE : HTTP_WITHIN_LIMITS;
 	server->options.on_head(server->options.self, exchange, &exchange->request);
@@ -314,22 +333,50 @@ static enum MHD_Result receive_head(struct http_exchange *exchange)
 	return size > 0 || head->coding || head->fault ? queue_response(exchange) : MHD_YES;
 }
 
+/* Returns false if the body exceeds a limit. */
+static bool keep_content(struct http_exchange *exchange, struct bytes content)
+{
+	struct http_server *server = exchange->server;
+	size_t size = exchange->body.size + content.size;
+
+	if (exchange->request.excess == HTTP_BODY_TOO_LARGE || size > server->options.body_max)
+		exchange->request.excess = HTTP_BODY_TOO_LARGE;
+	else if (size > SMALL_SIZE && server->body_bytes >= HTTP_BUFFERED_MAX)
+		exchange->request.excess = HTTP_BUFFERS_FULL;
+	if (exchange->request.excess != HTTP_WITHIN_LIMITS)
+		return false;
+	buffer_append(&exchange->body, content);
+	exchange->charged += content.size;
+	server->body_bytes += content.size;
+	return true;
+}
+
+static void inflate_part(struct http_exchange *exchange, struct bytes part)
+{
+	struct bytes content;
+
+	if (!exchange->gzip) {
+		exchange->gzip = http_gzip_new();
+		exchange->server->body_bytes += HTTP_GZIP_MEMORY;
+	}
+	do
+		content = http_gzip_next(exchange->gzip, &part);
+	while (content.size > 0 && keep_content(exchange, content));
+}
+
 /* libmicrohttpd cannot respond in the middle of a body. */
 static enum MHD_Result receive_body(struct http_exchange *exchange, struct bytes part)
 {
-	struct http_server *server = exchange->server;
+	size_t most = exchange->server->options.body_max;
 
 	exchange->received += part.size;
-	if (exchange->received > server->options.body_max)
+	if (exchange->received > most)
 		exchange->request.excess = HTTP_BODY_TOO_LARGE;
-	else if (exchange->received > SMALL_SIZE && server->body_bytes >= HTTP_BUFFERED_MAX)
-		exchange->request.excess = HTTP_BUFFERS_FULL;
-	if (exchange->request.excess == HTTP_WITHIN_LIMITS) {
-		buffer_append(&exchange->body, part);
-		exchange->charged += part.size;
-		server->body_bytes += part.size;
-	}
-	return exchange->received / DISCARDED_BODIES > server->options.body_max ? MHD_NO : MHD_YES;
+	if (exchange->request.excess == HTTP_WITHIN_LIMITS && exchange->request.head.is_gzip)
+		inflate_part(exchange, part);
+	else
+		(void)keep_content(exchange, part);
+	return exchange->received / DISCARDED_BODIES > most ? MHD_NO : MHD_YES;
 }
 
 /*
@@ -374,6 +421,8 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 		exchange->phase = HTTP_PENDING;
 		exchange->polled_until = uv_now(server->options.loop) + POLL_TIME;
 		exchange->request.body = buffer_bytes(&exchange->body);
+		exchange->request.is_damaged = exchange->gzip && !http_gzip_is_complete(exchange->gzip);
+		drop_gzip(exchange);
 		server->options.on_body(server->options.self, exchange, &exchange->request);
 		exchange->request.body = bytes_of(NULL, 0);
 		buffer_fini(&exchange->body);

@@ -21,14 +21,20 @@ struct http_exchange;
 
 enum http_excess { HTTP_WITHIN_LIMITS, HTTP_BODY_TOO_LARGE, HTTP_BUFFERS_FULL };
 
+struct http_query {
+	size_t count; /* of its arguments */
+	const char *name, *value; /* of the last one; not percent-decoded */
+};
+
 struct http_request { /* borrowed during a callback */
 	const char *method;
 	const char *path; /* not percent-decoded, and without the query */
 	struct http_head head; /* with a fault, on_head must end the exchange, and the connection then closes */
-	bool has_query;
+	struct http_query query;
 	size_t head_size; /* bytes of the request line and the header fields */
 	enum http_excess excess; /* the body is discarded unless it is within the limits */
-	struct bytes body; /* empty in on_head */
+	struct bytes body; /* inflated; empty in on_head */
+	bool is_damaged; /* the body is not valid gzip, although its head says so */
 };
 
 struct http_outcome {
@@ -45,7 +51,7 @@ struct http_server_options {
 	unsigned connections_max; /* a further one displaces the oldest that has no accepted exchange */
 	unsigned idle_seconds; /* a client that neither sends nor reads what is due for this long is disconnected */
 	size_t connection_memory; /* bytes, which must hold the head of a request */
-	size_t body_max;
+	size_t body_max; /* bytes, both as it is sent and inflated */
 	/* Called before the body is read. Unless it ends the exchange, that is accepted, and on_body follows. */
 	void (*on_head)(void *self, struct http_exchange *exchange, const struct http_request *request);
 	void (*on_body)(void *self, struct http_exchange *exchange, const struct http_request *request);

@@ -12,6 +12,7 @@
 #include "cmd/mosaik-gateway/api_handle.h"
 #include "cmd/mosaik-gateway/api_operands.h"
 
+#define TOKEN "0123456789abcdef0123456789abcdef"
 /* Gateways of different versions must read each other's leases. */
 #define LEASE "\"lease\":\"hgFYIAEAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAgNBaxriYO1B\""
 
@@ -29,6 +30,9 @@ static void invalid_requests_name_their_cause(void **state)
 		{"/v1/map/m/put", "{\"key\":\"k\",\"value\":\"\",\"ttl\":-1e-9}", "'ttl' must be"},
 		{"/v1/map/m/has", "{\"key\":\"k\",\"key_b64\":\"\"}", "cannot be combined"},
 		{"/v1/map/m/has", "{\"key_b64\":\"a\"}", "base64"},
+		{"/v1/map/m/del", "{\"key\":\"k\",\"if_revision\":null}", "'if_revision' must be"},
+		{"/v1/map/m/get", "{\"keys\":[1]}", "each element of 'keys' must be a string"},
+		{"/v1/stream/s/append.lines", "", "no line"},
 		{"/v1/map/m/del", "{\"keys\":[]}", "'keys' is outside"},
 		{"/v1/map/m/clear", "{\"prefix\":\"a\"}", "unknown member 'prefix'"},
 		{"/v1/cell/c/cas", "{\"absent\":false,\"to\":\"\"}", "'from' and 'absent'"},
@@ -102,18 +106,54 @@ static void only_local_hosts_need_no_token(void **state)
 	static const char *const local[] = {"localhost", "LocalHost:6680", "127.0.0.2:80", "[::1]", "[::1]:80"};
 	static const char *const other[] = {NULL, "", "localhost.example", "127.0.0.1.example:80", "localhost:1@example",
 		"0.0.0.0"};
-	const struct id none = {{0}}, token = id_hash(bytes_of_text("secret"));
+	struct token_list none = {0}, tokens;
+	const struct token_grant *grant;
+	struct token_fault fault;
 	struct api_error error;
 
 	(void)state;
+	assert_true(token_list_parse(bytes_of_text(TOKEN), &tokens, &fault));
 	for (size_t i = 0; i < sizeof local / sizeof *local; i++) {
-		assert_true(api_guard_admits(&none, &(struct api_caller){.host = local[i]}, &error));
-		assert_false(api_guard_admits(&token, &(struct api_caller){.host = local[i]}, &error));
+		assert_true(api_guard_admits(&none, &(struct api_caller){.host = local[i]}, &grant, &error));
+		assert_null(grant);
+		assert_false(api_guard_admits(&tokens, &(struct api_caller){.host = local[i]}, &grant, &error));
 	}
 	for (size_t i = 0; i < sizeof other / sizeof *other; i++) {
-		assert_false(api_guard_admits(&none, &(struct api_caller){.host = other[i]}, &error));
-		assert_true(api_guard_admits(&token, &(struct api_caller){.host = other[i], .authorization = "bearer secret"},
-			&error));
+		const struct api_caller caller = {.host = other[i], .authorization = "bearer " TOKEN};
+
+		assert_false(api_guard_admits(&none, &caller, &grant, &error));
+		assert_true(api_guard_admits(&tokens, &caller, &grant, &error));
+	}
+	token_list_fini(&tokens);
+}
+
+static void null_means_not_given_unless_it_can_be_a_value(void **state)
+{
+	static const struct {
+		const char *path, *body;
+		enum api_member member;
+		bool is_given;
+	} cases[] = {
+		{"/v1/stream/s/read", "{\"prefix\":null}", API_PREFIX, false},
+		{"/v1/stream/s/append", "{\"data\":null,\"records\":[\"a\"]}", API_DATA, false},
+		{"/v1/map/m/incr", "{\"key\":\"k\",\"by\":null}", API_BY, false},
+		{"/v1/map/m/get", "{\"key\":null,\"keys\":[\"a\"]}", API_KEY, false},
+		{"/v1/map/m/watch", "{\"key\":null}", API_KEY, false},
+		{"/v1/map/m/has", "{\"key\":\"k\",\"value\":null}", API_VALUE, false},
+		{"/v1/cell/c/cas", "{\"from\":null,\"absent\":true,\"to\":1}", API_FROM, false},
+		{"/v1/cell/c/cas", "{\"from\":null,\"absent\":null,\"to\":1}", API_FROM, true},
+		{"/v1/cell/c/set", "{\"value\":null,\"value_b64\":null}", API_VALUE, true},
+		{"/v1/cell/c/set", "{\"value\":null,\"value_b64\":\"/w==\"}", API_VALUE, true},
+	};
+	struct api_request request;
+	struct api_error error;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		if (!api_request_read(cases[i].path, bytes_of_text(cases[i].body), &request, &error))
+			fail_msg("%s: %s", cases[i].body, error.detail);
+		assert_int_equal(request.member[cases[i].member].name != NULL, cases[i].is_given);
+		api_request_fini(&request);
 	}
 }
 
@@ -137,6 +177,7 @@ int main(void)
 		cmocka_unit_test(a_lease_keeps_its_format),
 		cmocka_unit_test(only_json_alone_selects_one_value),
 		cmocka_unit_test(only_local_hosts_need_no_token),
+		cmocka_unit_test(null_means_not_given_unless_it_can_be_a_value),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

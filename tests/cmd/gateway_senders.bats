@@ -1,0 +1,125 @@
+#!/usr/bin/env bats
+# Plain and compressed bodies at mosaik-gateway, and real senders with the configurations of its manual.
+# tests/run: sanitized
+load helper
+load collections
+load gateway
+
+records() { mosaik-consume "$1" --from begin --to end "${@:2}"; }
+has_record() { records "$1" | grep -q "$2"; } # STREAM PATTERN
+has_records() { [ "$(records "$1" | wc -l)" = "$2" ]; } # STREAM COUNT
+
+# sender PROGRAM FILE PERMISSION: starts a gateway whose only token has this permission, and writes the manual's FILE for it.
+sender() {
+	command -v "$1" >/dev/null || skip "needs $1"
+	local token
+	token=$(openssl rand -hex 32)
+	(umask 077 && echo "$token $3" >tokens)
+	ready mosaik-gateway --listen 127.0.0.1:0 --token-file tokens -W "$(scaled 30)" >url
+	sed -n "/^# $2\$/,/^\.Ed/p" "$BATS_TEST_DIRNAME/../../man/mosaik-gateway.1" |
+		sed "\$d; s|127.0.0.1:6680|$(cut -d / -f 3 url)|; s|TOKEN|$token|" >"$2"
+	grep -q "$token" "$2"
+}
+
+@test "a plain body is stored byte for byte, as one record, as lines or as a job" {
+	daemon 'stream s --keep 1G' 'pqueue q'
+	gateway g
+	printf '{"a":\r\n\0\xff\n' >binary
+	get 200 stream/s/append.raw --data-binary @binary
+	records s -F raw | cmp - binary
+	post 200 stream/s/append.lines $'one\r\n\nthree' '{"offset":1,"added":3,"next":4}'
+	[ "$(mosaik-consume s --from 1 --to end -j | jq -sc 'map(.data)')" = '["one\r","","three"]' ]
+	get 200 'pqueue/q/add.raw?priority=%37' --data-binary 'not json'
+	get 200 pqueue/q/add.raw --data-binary '{"value":1}'
+	[ "$(mosaik-pqueue ls q -j | jq -sc 'map([.priority, .value])')" = '[[0,"{\"value\":1}"],[7,"not json"]]' ]
+	for route in 'pqueue/q/add.raw?delay=1' 'pqueue/q/add.raw?priority=1&priority=2' 'pqueue/q/add.raw?priority=x' \
+		'pqueue/q/add.raw?priority=' 'pqueue/q/add?priority=1' 'stream/s/append.raw?priority=1'; do
+		get 400 "$route" -d x
+	done
+	get 403 stream/s/append.raw -d x -H 'Origin: https://example.com'
+	[ "$(mosaik-pqueue len q)" = 2 ]
+}
+
+@test "a plain body above one append gets 413, and nothing of it is stored" {
+	daemon 'stream s --keep 1G'
+	gateway g
+	seq 65537 >many
+	printf '%600000s\n' a b >large
+	for body in many large; do get 413 stream/s/append.lines --data-binary @$body; done
+	get 413 stream/s/append.raw --data-binary @large
+	post 200 stream/s/info '' '*"next":0,*'
+}
+
+@test "every route takes gzip, and refuses damaged data and other codings" {
+	daemon 'stream s --keep 1G'
+	gateway g
+	gzip=(-H 'Content-Encoding: gzip' --data-binary @body)
+	{ seq 30000 | gzip; gzip </dev/null; seq 30001 60000 | gzip; } >body
+	get 200 stream/s/append.lines "${gzip[@]}" -H 'Transfer-Encoding: chunked'
+	echo '{"data":"60001"}' | gzip >body
+	get 200 stream/s/append "${gzip[@]}"
+	for damage in 'head -c -1' 'cat - url' gunzip; do
+		echo text >url
+		seq 9 | gzip | $damage >body
+		get 400 stream/s/append.lines "${gzip[@]}"
+		[[ $reply == *'valid gzip'*'"applied":"no"'* ]]
+	done
+	get 415 stream/s/append.raw -d x -H 'Content-Encoding: br'
+	get 415 stream/s/append.raw -d x -H 'Content-Encoding: gzip, gzip'
+	records s | cmp - <(seq 60001)
+}
+
+@test "a body that inflates past the limit gets 413 in little memory" {
+	daemon 'stream s --keep 1G'
+	gateway g
+	head -c 64M /dev/zero | gzip >member
+	cat member{,,,}{,,,}{,,,} >body # 4 GiB
+	# shellcheck disable=SC2154
+	[ -n "$SANITIZED" ] || prlimit --pid "$pid_g" --data=$((128 << 20))
+	get 413 stream/s/append.raw -H 'Content-Encoding: gzip' --data-binary @body
+	post 200 stream/s/append.raw x '{"offset":0,*'
+}
+
+@test "Alertmanager posts an alert with Basic authentication" {
+	daemon 'stream alerts --keep 1G'
+	sender prometheus-alertmanager alertmanager.yml write:stream/alerts
+	sed -i 's/receiver: mosaik/&, group_wait: 0s/' alertmanager.yml
+	address=$(free_address)
+	# Debian's build reads its templates from /usr/share, where the package is not installed.
+	share=$(command -v prometheus-alertmanager).d/usr/share
+	[ -d "$share" ] || share=/usr/share
+	unshare -rm true || skip "needs a mount namespace"
+	background unshare -rm sh -c 'mount --bind "$0" /usr/share && exec "$@"' "$share" \
+		prometheus-alertmanager --config.file alertmanager.yml --storage.path state --web.listen-address "$address" \
+		--cluster.listen-address '' 2>sender.err
+	eventually curl -sf "http://$address/api/v2/alerts" -H 'Content-Type: application/json' -d '[{"labels":{"alertname":"Fire"}}]'
+	eventually has_record alerts Fire
+	[ "$(records alerts -F raw | jq -r '.alerts[0].labels.alertname')" = Fire ]
+}
+
+@test "syslog-ng posts batches of lines" {
+	daemon 'stream logs --keep 1G'
+	sender syslog-ng syslog-ng.conf write:stream/logs
+	seq -f 'line %g' 2500 >input
+	{
+		echo '@version: current'
+		cat syslog-ng.conf
+		echo "log { source { file(\"$PWD/input\" flags(no-parse)); }; destination(d_mosaik); flags(flow-control); };"
+	} >all.conf
+	modules=$(compgen -G "$(command -v syslog-ng).d/usr/lib/syslog-ng/*/") || true
+	background syslog-ng ${modules:+--module-path "$modules"} -F --no-caps -f all.conf -R persist -p pid -c control 2>sender.err
+	eventually has_records logs 2500
+	records logs | cut -d ' ' -f 3- | cmp - input
+}
+
+has_scraped() { curl -sf "http://$1/api/v1/query?query=mosaik_gateway_open_requests" | jq -e '.data.result[0]'; }
+
+@test "Prometheus scrapes with a token that can do nothing else" {
+	daemon 'map m'
+	sender prometheus prometheus.yml metrics
+	echo 'global: {scrape_interval: 1s}' >>prometheus.yml
+	address=$(free_address)
+	background prometheus --config.file prometheus.yml --storage.tsdb.path state --web.listen-address "$address" 2>sender.err
+	eventually has_scraped "$address"
+	[ "$(curl -s -o /dev/null -w '%{http_code}' -u "any:$(cut -d ' ' -f 1 tokens)" "$(<url)/v1/map/m/len" -d '')" = 403 ]
+}

@@ -487,6 +487,7 @@ static void open_producer(struct produce *produce)
 	struct producer_options options = {.subscribers_max = settings->max_consumers, .waiting_max = settings->max_waiting,
 		.on_slow = settings->on_slow, .buffer = settings->buffer, .tell_undelivered = settings->undelivered != NULL,
 		.max_stall = settings_max_stall(settings), .linger = settings_linger(settings), .tries_max = settings->retry,
+		.backoff = settings->backoff,
 		.is_linger_default = settings->linger == LINGER_UNSET, .allows_pauses = settings_allow_pauses(settings),
 		.wants_answers = settings->replies, .needs_consumer = settings->min_consumers > 0, .rate = settings->rate};
 

@@ -12,6 +12,7 @@
 
 #include "cmd/mosaik-produce/numbered.h"
 #include "cmd/shared/options/retention_text.h"
+#include "cmd/shared/options/setting_text.h"
 #include "core/base/memory.h"
 #include "core/base/one_line.h"
 #include "disk/inotify/watched_files.h"
@@ -85,6 +86,8 @@ static const struct option_row rows[] = {
 		"print the replies of 'mosaik-consume --reply'"},
 	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", "MOSAIK_RETRY",
 		"fail a record after N attempts (default 5)"},
+	{0, "backoff", OPTION_TEXT, FIELD(backoff_text, const char *), "DUR..DUR", NULL,
+		"delay between attempts (default 1s..1m)"},
 	{0, "linger", OPTION_DURATION, FIELD(linger, msec), "DUR", "MOSAIK_LINGER",
 		"after the input, wait DUR for a consumer (5s)"},
 	{.name = NULL}
@@ -105,9 +108,12 @@ static void read_choices(struct produce_settings *settings)
 {
 	static const char *const slow[CHOICES] = {[SLOW_BLOCK] = "block", [SLOW_DISCONNECT] = "disconnect", [SLOW_DROP] = "drop"};
 	static const char *const too_long[CHOICES] = {[LONG_FAIL] = "fail", [LONG_SKIP] = "skip", [LONG_CUT] = "cut"};
+	char problem[SETTING_PROBLEM_SIZE];
 
 	settings->on_slow = (enum slow_policy)choose("on-slow", settings->on_slow_text, slow);
 	settings->on_long = (enum long_action)choose("on-long", settings->on_long_text, too_long);
+	if (settings->backoff_text && !setting_text_parse_backoff(settings->backoff_text, &settings->backoff, problem))
+		usage_error("%s", problem);
 }
 
 /* "100", "100/s", "10/m", "1/h". */
@@ -311,6 +317,7 @@ static void check_replicated(const struct produce_settings *settings)
 		{"max-rtt", settings->max_rtt != MSEC_NEVER}, {"on-slow", strcmp(settings->on_slow_text, "block") != 0},
 		{"buffer", settings->buffer != BUFFER_DEFAULT}, {"max-stall", settings_max_stall(settings) != MAX_STALL_DEFAULT},
 		{"retry", settings->retry != RETRY_DEFAULT}, {"linger", settings->linger != LINGER_UNSET},
+		{"backoff", settings->backoff_text},
 	};
 
 	if (settings->no_compress && (!settings->replicated || settings->enqueue))

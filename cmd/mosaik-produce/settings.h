@@ -56,6 +56,8 @@ struct produce_settings {
 	uint64_t retry;                /* tries of a record that consumers with --as fail at */
 	msec linger;                   /* LINGER_UNSET: the option was not given */
 	uint64_t max_record;
+	const char *backoff_text;
+	struct backoff_range backoff;  /* between those tries; unset: the default */
 	const char *on_long_text;
 	enum long_action on_long;      /* from it */
 };

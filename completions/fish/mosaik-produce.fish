@@ -50,6 +50,7 @@ complete -c mosaik-produce -l tee -d 'also copy stdin to stdout'
 complete -c mosaik-produce -l undelivered -r -F -d 'append dead letters to this file'
 complete -c mosaik-produce -l max-stall -x -d 'disconnect a consumer that stalls for this long'
 complete -c mosaik-produce -l replies -d 'print the replies of consumers'
+complete -c mosaik-produce -l backoff -x -d 'delay between attempts, such as 30s..1h'
 complete -c mosaik-produce -l retry -x -d 'mark a record as failed after N attempts'
 complete -c mosaik-produce -l linger -x -d 'wait this long for the last acknowledgements'
 complete -c mosaik-produce -a '(__mosaik_names streams)' -d stream

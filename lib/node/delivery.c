@@ -103,7 +103,8 @@ void delivery_lead(struct stream_delivery *delivery, msec now, uint64_t term, co
 {
 	struct past past = {.first = log->first, .next = log->next, .run = log->run, .runs = log->runs, .was_clean = true};
 	struct producer_options options = {.accept = delivery->options.accept,
-		.tries_max = delivery->options.attempts_max,
+		.tries_max = delivery->options.retry.attempts,
+		.backoff = delivery->options.retry.backoff,
 		.is_leader = true,
 		.keep = CACHE_BYTES,
 		.past = &past,
@@ -167,8 +168,7 @@ void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size)
 void delivery_set_retry(struct stream_delivery *delivery, struct retry_policy policy)
 {
 	if (delivery->producer != NULL)
-		leader_set_retry(delivery->producer,
-			retry_policy_merge(policy, (struct retry_policy){.attempts = delivery->options.attempts_max}));
+		leader_set_retry(delivery->producer, retry_policy_merge(policy, delivery->options.retry));
 }
 
 void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills)

@@ -29,7 +29,7 @@ struct delivery_options { /* the pointers are borrowed until delivery_free */
 	const char *name;
 	struct id group; /* the id of the Raft group */
 	struct peer_rule accept; /* for consumers; zero: all */
-	uint64_t attempts_max; /* of a consumer group at one record; 0: no limit */
+	struct retry_policy retry; /* of consumer groups; without attempts, there is no limit */
 	const struct delivery_ops *ops;
 	void *self;
 };
@@ -51,7 +51,7 @@ void delivery_on_batch(struct stream_delivery *delivery, msec now, struct supply
 void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first);
 void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
 void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size); /* bytes, above 0; from the next batch on */
-/* From the settings. Without a limit of attempts, options.attempts_max applies. Call it in every turn, before delivery_turn. */
+/* From the settings; its unset parts come from options.retry. Call it in every turn, before delivery_turn. */
 void delivery_set_retry(struct stream_delivery *delivery, struct retry_policy policy);
 void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills); /* see leader_set_capabilities */
 

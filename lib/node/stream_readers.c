@@ -255,8 +255,7 @@ void stream_readers_turn(struct stream_readers *readers, msec now)
 	const struct store_settings *logged = &group_settings_logged(readers->group)->values;
 
 	take_events(readers, now);
-	delivery_set_retry(readers->delivery,
-		(struct retry_policy){.attempts = store_settings_has(logged, SETTING_ATTEMPTS) ? logged->attempts : 0});
+	delivery_set_retry(readers->delivery, store_settings_retry_policy(logged));
 	memory_claim_set(&readers->state_claim, stream_state_memory(group_state(readers->group)));
 	delivery_turn(readers->delivery, now);
 }

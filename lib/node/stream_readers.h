@@ -19,7 +19,7 @@ struct stream_readers {
 };
 
 /*
- * The caller has set the first two fields, which are borrowed. options: only `node`, `name` and `attempts_max`. policy: for the
+ * The caller has set the first two fields, which are borrowed. options: only `node`, `name` and `retry`. policy: for the
  * tickets of consumers; borrowed; may be NULL. false: this node already has a stream of that name.
  */
 bool stream_readers_open(struct stream_readers *readers, msec now, struct delivery_options options,

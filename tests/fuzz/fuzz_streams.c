@@ -117,7 +117,7 @@ static void new_producer(struct world *world, unsigned kind)
 /* kind: of 16; the last two are members of ordered groups. */
 static void new_consumer(struct world *world, unsigned kind)
 {
-	static const struct group_mode mode[16] = {[14] = {.order = ORDER_TOTAL}, [15] = {ORDER_BY_KEY, 2, "k"}};
+	static const struct group_mode mode[16] = {[14] = {.order = ORDER_TOTAL}, [15] = {ORDER_BY_KEY, {.attempts = 2}, "k"}};
 
 	consumer_free(world->streams, world->consumer, &world->out);
 	world->consumer = consumer_new(world->streams, world->now,

@@ -32,6 +32,7 @@ EXCUSED_IN_BOTH = {
 EXCUSED = {
     PRODUCE: {**EXCUSED_IN_BOTH, "--message": "replaces the input with one record; the test needs the input to send probes",
               "--replicated": "has other guarantees, which tests/soak/replicated checks",
+              "--backoff": "only changes the delays between attempts, which the model does not predict",
               "--resend": "needs --replicated",
               "--no-compress": "needs --replicated",
               "--as": "needs --replicated",

@@ -68,8 +68,7 @@ int stream_member_open(struct participant *participant, struct group *group, voi
 	member->replica = stream_replica_new(&replica, runtime_now(runtime));
 	member->readers = (struct stream_readers){.group = group, .replica = member->replica};
 	member->faults = (struct stream_faults){participant, files, .configured = options->retention};
-	const struct delivery_options delivery = {runtime_node(runtime), participant->options.name,
-		.attempts_max = options->attempts_max};
+	const struct delivery_options delivery = {runtime_node(runtime), participant->options.name, .retry = options->retry};
 
 	if (!stream_readers_open(&member->readers, runtime_now(runtime), delivery, participant->options.policy)) {
 		report("in-use", NULL, "this node already has the stream '%s'", participant->options.name);

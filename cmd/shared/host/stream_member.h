@@ -9,7 +9,7 @@ struct stream_member;
 
 struct stream_member_options {
 	struct stream_retention retention; /* --keep */
-	uint64_t attempts_max; /* --retry */
+	struct retry_policy retry; /* --attempts and --backoff */
 };
 
 /* Returns the name that replicas list; the caller frees it. An invalid name exits with status 64. */

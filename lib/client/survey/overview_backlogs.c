@@ -49,6 +49,8 @@ static const struct problem_kind no_progress = {"no-progress", OVERVIEW_HEALTHY,
 static const struct problem_kind key_limit = {"key-limit", OVERVIEW_HEALTHY,
 	"find out why that record does not finish; --job-timeout stops a hung command"};
 static const struct problem_kind failed_limit = {"failed-limit", OVERVIEW_HEALTHY, "retry or dismiss them"};
+static const struct problem_kind waiting_limit = {"waiting-limit", OVERVIEW_HEALTHY,
+	"read the logs of its workers; in a replicated stream, 'mosaik stream retry STREAM GROUP --now' ends the wait"};
 static const struct problem_kind slow_consumer = {"slow-consumer", OVERVIEW_HEALTHY,
 	"check its command or output, or stop it; the producer's --max-stall limits this wait"};
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
@@ -286,6 +288,10 @@ static void note_delay(struct overview *overview, const struct backlog_row *row,
 		overview_add_problem(overview, &failed_limit,
 			"%s gets no records, because %" PRIu64 " failed ones fill its limit%s", subject, delay->amount,
 			waiting);
+	else if (delay->kind == DELAY_WAITING_LIMIT)
+		overview_add_problem(overview, &waiting_limit,
+			"%s starts no new record, because it is full while %" PRIu64 " wait for their next attempt", subject,
+			delay->amount);
 	else if (delay->kind == DELAY_SLOW_CONSUMER)
 		note_slow_consumer(overview, row, subject);
 }

@@ -325,8 +325,8 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	worker->account = crew->account;
 	worker->credit = member_credit_new(wish->room, wish->room_max);
 	worker->key = wish->reader.key;
-	worker->has_work = wish->has_work;
-	worker->runs_batches = wish->work.batch > 0;
+	if (wish->has_work)
+		worker->work = wish->work.batch > 0 ? WORK_IN_BATCHES : WORK_SINGLY;
 	worker->reached = producer->next;
 	worker->reclaims = worker->has_intro && !crew_is_ordered(crew);
 	crew_lease_join(worker, now);

@@ -148,7 +148,7 @@ static uint64_t tries_of(const struct subscription *worker, const struct open_re
 		return STREAM_TRIES_ALONE | record->attempts;
 	if (record->attempts > 0 || !(record->is_marked || record->stamp.again))
 		return record->attempts;
-	return worker->has_work ? STREAM_TRIES_MARKED : 1;
+	return worker->work != WORK_UNSAID ? STREAM_TRIES_MARKED : 1;
 }
 
 static bool is_oversized(const struct subscription *worker, const struct open_record *record)
@@ -263,7 +263,7 @@ static void report_policy(struct subscription *worker, msec now, struct outbox *
 {
 	struct retry_policy policy = crew_policy(worker->crew);
 
-	if (!worker->has_work ||
+	if (worker->work == WORK_UNSAID ||
 		(policy.attempts == worker->policy.attempts && backoff_range_equal(policy.backoff, worker->policy.backoff)))
 		return;
 	worker->policy = policy;

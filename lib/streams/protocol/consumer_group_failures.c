@@ -1,6 +1,6 @@
 /*
- * consumer_group_failures.c - what a consumer group does after failures: delays, blocked keys, kept records, and the return of a
- * sole member.
+ * consumer_group_failures.c - what a consumer group does after failures: delays, blocked keys, kept records, and the return
+ * of a sole member.
  */
 #include "streams/protocol/streams_internal.h"
 

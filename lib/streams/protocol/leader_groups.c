@@ -141,7 +141,7 @@ static uint64_t reservation(const struct crew *crew)
 	uint64_t least = RESERVE_MIN;
 
 	LIST_EACH_OF (const struct subscription, worker, member_place, &crew->members)
-		least += worker->runs_batches ? 2 * u64_min(worker->credit.min, CHECKPOINT_RECORDS_MAX) : 0;
+		least += worker->work == WORK_IN_BATCHES ? 2 * u64_min(worker->credit.min, CHECKPOINT_RECORDS_MAX) : 0;
 	return crew->workers > 0 ? u64_max(least, u64_min(progress, RESERVE_MAX / RESERVE_GROWTH) * RESERVE_GROWTH) : 0;
 }
 

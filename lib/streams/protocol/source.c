@@ -695,20 +695,24 @@ static enum error take_repeated(struct source *source, msec now, const struct st
 	return take_placed(source, now, message, out);
 }
 
+/* Returns false unless the message only describes the stream or the group, which it may do in any state. */
+static bool take_description(struct source *source, const struct stream_message *message)
+{
+	if (message->kind == STREAM_ABOUT && source->consumer->options.wants_about)
+		source->about = message->about;
+	else if (message->kind == STREAM_FIELDS && source->consumer->options.wants_about)
+		field_survey_merge(&source->consumer->survey, message->survey);
+	else if (message->kind == STREAM_POLICY && source->consumer->options.room > 0)
+		source->policy = message->policy;
+	else
+		return false;
+	return true;
+}
+
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
 {
-	if (arrival->message->kind == STREAM_ABOUT && source->consumer->options.wants_about) {
-		source->about = arrival->message->about;
+	if (take_description(source, arrival->message))
 		return OK;
-	}
-	if (arrival->message->kind == STREAM_FIELDS && source->consumer->options.wants_about) {
-		field_survey_merge(&source->consumer->survey, arrival->message->survey);
-		return OK;
-	}
-	if (arrival->message->kind == STREAM_POLICY && source->consumer->options.room > 0) {
-		source->policy = arrival->message->policy;
-		return OK;
-	}
 	if (source_is_repeating_end(source))
 		return take_repeated(source, now, arrival->message, out);
 	switch (arrival->message->kind) {

@@ -637,21 +637,19 @@ static void decode_failed(struct cbor *in, struct stream_message *message)
 		cbor_fail(in);
 }
 
-/* WORK, POLICY or FAILED. */
-static void decode_work(struct cbor *in, struct stream_message *message)
+static void decode_work(struct cbor *in, struct stream_work *work)
 {
-	if (message->kind == STREAM_WORK) {
-		message->work.backoff = group_mode_get_backoff(in);
-		message->work.batch = cbor_uint_up_to(in, UINT32_MAX);
-		message->work.rejects = cbor_bool(in);
-	} else if (message->kind == STREAM_POLICY) {
-		message->policy.attempts = cbor_uint(in);
-		message->policy.backoff = group_mode_get_backoff(in);
-		if (message->policy.attempts == 0 || message->policy.backoff.first == 0)
-			cbor_fail(in);
-	} else {
-		decode_failed(in, message);
-	}
+	work->backoff = group_mode_get_backoff(in);
+	work->batch = cbor_uint_up_to(in, UINT32_MAX);
+	work->rejects = cbor_bool(in);
+}
+
+static void decode_policy(struct cbor *in, struct retry_policy *policy)
+{
+	policy->attempts = cbor_uint(in);
+	policy->backoff = group_mode_get_backoff(in);
+	if (policy->attempts == 0 || policy->backoff.first == 0)
+		cbor_fail(in);
 }
 
 static void decode_of_crew(struct cbor *in, struct stream_message *message)
@@ -662,6 +660,12 @@ static void decode_of_crew(struct cbor *in, struct stream_message *message)
 		decode_given(in, message);
 	} else if (message->kind == STREAM_DONE) {
 		decode_done(in, message);
+	} else if (message->kind == STREAM_FAILED) {
+		decode_failed(in, message);
+	} else if (message->kind == STREAM_WORK) {
+		decode_work(in, &message->work);
+	} else if (message->kind == STREAM_POLICY) {
+		decode_policy(in, &message->policy);
 	} else if (message->kind == STREAM_GROW) {
 		message->room = cbor_uint(in);
 	} else if (message->kind == STREAM_MODE) {
@@ -768,20 +772,24 @@ static void decode_sum(struct cbor *in, struct stream_sum *sum)
 	sum->hash = cbor_id(in);
 }
 
-/* END or END_ACK. */
-static void decode_end(struct cbor *in, struct stream_message *message)
-{
-	if (message->kind == STREAM_END)
-		decode_sum(in, &message->sum);
-	else
-		message->verified = cbor_bool(in);
-}
-
 static void decode_parted(struct cbor *in, struct stream_message *message)
 {
 	message->sequence = cbor_uint(in);
 	message->content = cbor_bool(in);
 	message->stopped = message->kind == STREAM_PARTED && cbor_bool(in);
+}
+
+/* The messages that end a subscription: END, END_ACK, REFUSED, PARTED and LEFT. */
+static void decode_end(struct cbor *in, struct stream_message *message)
+{
+	if (message->kind == STREAM_END)
+		decode_sum(in, &message->sum);
+	else if (message->kind == STREAM_END_ACK)
+		message->verified = cbor_bool(in);
+	else if (message->kind == STREAM_REFUSED)
+		decode_refused(in, &message->lack);
+	else
+		decode_parted(in, message);
 }
 
 /* The messages that have at most one field, which is a number. */
@@ -821,12 +829,10 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_MODE:
 	case STREAM_RENEW:
 	case STREAM_LEASE:
-		decode_of_crew(in, message);
-		break;
 	case STREAM_WORK:
 	case STREAM_POLICY:
 	case STREAM_FAILED:
-		decode_work(in, message);
+		decode_of_crew(in, message);
 		break;
 	case STREAM_OTHERS:
 		decode_others(in, message);
@@ -840,14 +846,10 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		break;
 	case STREAM_END:
 	case STREAM_END_ACK:
-		decode_end(in, message);
-		break;
 	case STREAM_REFUSED:
-		decode_refused(in, &message->lack);
-		break;
 	case STREAM_PARTED:
 	case STREAM_LEFT:
-		decode_parted(in, message);
+		decode_end(in, message);
 		break;
 	case STREAM_SUBSCRIBE:
 	case STREAM_ATTACH:

@@ -305,8 +305,7 @@ struct subscription {
 	bool is_busy;                          /* it gave one back, and has not asked since */
 	struct lessee *lessee;                 /* only in an ordered group */
 	struct breaker breaker;
-	bool has_work;                         /* it has sent WORK, so it gets POLICY */
-	bool runs_batches;
+	enum { WORK_UNSAID, WORK_SINGLY, WORK_IN_BATCHES } work; /* from WORK; without that message, it gets no POLICY */
 	struct retry_policy policy;            /* in the last POLICY */
 	msec retry_due;                        /* of the record that it has failed last; 0: it has finished one since */
 	uint64_t awaited_probe;                /* see crew_delay_successor; 0: none was sent for it */

@@ -503,7 +503,7 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 		return ERROR_MALFORMED;
 	/* A member with batches or a long queue can wait for the next tick, which refills it with one message for many results. */
 	if ((message->kind == STREAM_DONE || message->kind == STREAM_FAILED) &&
-		(worker->runs_batches || (worker->held_count >= REFILL_LATER_FROM && !crew_is_ordered(crew))))
+		(worker->work == WORK_IN_BATCHES || (worker->held_count >= REFILL_LATER_FROM && !crew_is_ordered(crew))))
 		stream_timer_set(worker->producer->streams, &crew->timer, now);
 	else
 		crew_feed(crew, now, out);

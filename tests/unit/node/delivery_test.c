@@ -219,7 +219,7 @@ static int set_up(void **state)
 		rig.replica[n].delivery = delivery_new(&(struct delivery_options){.node = rig.world->node[n].node,
 							       .name = "orders",
 							       .group = {{9}},
-							       .attempts_max = 2,
+							       .retry.attempts = 2,
 							       .ops = &ops,
 							       .self = &rig.replica[n]},
 			0);

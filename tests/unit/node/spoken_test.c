@@ -221,7 +221,7 @@ static void say_stream_accounting(void)
 	say("streams", STREAM_PEEK, stream_wire_peek(), read_stream);
 	say("streams", STREAM_OTHERS, stream_wire_others(&(struct id){{1}}, bytes_of((uint8_t[40]){2, [39] = 1}, 40)), read_stream);
 	say("streams", STREAM_DAMAGED, stream_wire_damaged(5, 2), read_stream);
-	say("streams", STREAM_MODE, stream_wire_mode(&(struct group_mode){ORDER_BY_KEY, 3, "id"}), read_stream);
+	say("streams", STREAM_MODE, stream_wire_mode(&(struct group_mode){ORDER_BY_KEY, {.attempts = 3}, "id"}), read_stream);
 	say("streams", STREAM_RENEW, stream_wire_renew(9, bytes_of((uint8_t[17]){[7] = 2, [15] = 5, 1}, 17)), read_stream);
 	say("streams", STREAM_LEASE, stream_wire_lease(&(struct lease_grant){9, 7500, {PROGRESS_BLOCKED, 1}}), read_stream);
 	say("streams", STREAM_DESCRIBE, stream_wire_describe(), read_stream);
@@ -231,6 +231,11 @@ static void say_stream_accounting(void)
 	say("streams", STREAM_GROW, stream_wire_grow(65536), read_stream);
 	say("streams", STREAM_FIELDS, stream_wire_fields((struct field_survey){100, 5}), read_stream);
 	say("streams", STREAM_DATE, stream_wire_date(1700000000000), read_stream);
+	say("streams", STREAM_WORK, stream_wire_work(&(struct stream_work){{1000, 60000}, 500, true}), read_stream);
+	say("streams", STREAM_POLICY, stream_wire_policy(&(struct retry_policy){20, {1000, 60000}}), read_stream);
+	say("streams", STREAM_FAILED,
+		stream_wire_failed(300, &(struct member_failure){{65, true, 999, bytes_of_text("no")}, FAILED_BATCH_FIRST}),
+		read_stream);
 	stamp_drop(&stamp);
 }
 

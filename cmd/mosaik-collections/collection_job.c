@@ -91,7 +91,7 @@ static int settle(struct job_worker *worker, enum job_exit how)
 	int status;
 
 	remote_deadline(worker->remote, msec_after(remote_now(worker->remote), worker->invocation->settings->common.timeout));
-	job_pool_on_exit(&worker->claim.pool, guardian_clock(), slot, how, worker->command.end.status);
+	job_pool_on_exit(&worker->claim.pool, guardian_clock(), slot, how, &WORK_FAILURE(worker->command.end.status));
 	status = slot->state == JOB_ACKNOWLEDGING ? job_claim_ask(&worker->claim, false) : EXIT_YES;
 	(void)lease_supervisor_dismiss(&worker->command, status == EXIT_YES && slot->verdict == JOB_DONE);
 	lease_supervisor_close(&worker->command);

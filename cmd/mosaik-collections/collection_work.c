@@ -68,18 +68,20 @@ static void on_reader_gone(void *self)
 
 static void log_failure(struct work *work, const struct job_slot *slot, enum job_exit how)
 {
-	uint32_t tries_max = work->claim.pool.options.take.tries_max;
+	const struct retry_decision next = job_decide(slot);
+	const bool has_seconds = next.delay % 1000 == 0;
 	const char *cause = how == JOB_EXIT_TIMEOUT ? "exceeded --job-timeout"
 						    : work->runner[slot - work->claim.pool.slot].failure;
 	char status[32], event[512];
 
-	snprintf(status, sizeof status, "exit status %d", slot->status);
+	snprintf(status, sizeof status, "exit status %d", slot->failure.status);
 	cause = cause ? cause : status;
-	if (tries_max > 0 && slot->attempt >= tries_max) {
+	if (next.verdict == RETRY_GIVE_UP) {
 		snprintf(event, sizeof event, "%s; marking it as failed", cause);
 	} else {
-		work->retry_at = msec_max(work->retry_at, guardian_clock() + job_backoff(slot->attempt));
-		snprintf(event, sizeof event, "%s; retrying in %" PRIu32 " s", cause, job_backoff(slot->attempt) / 1000);
+		work->retry_at = msec_max(work->retry_at, guardian_clock() + next.delay);
+		snprintf(event, sizeof event, "%s; retrying in %" PRId64 " %s", cause,
+			has_seconds ? next.delay / 1000 : next.delay, has_seconds ? "s" : "ms");
 	}
 	log_job(work, slot, event);
 }
@@ -93,7 +95,7 @@ static void on_exit_of(struct work *work, struct job_slot *slot, struct guardian
 
 	if (how != JOB_EXIT_TIMEOUT && end->status != 0 && end->lease_was_over)
 		how = JOB_EXIT_LEASE_OVER;
-	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how, end->status);
+	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how, &WORK_FAILURE(end->status));
 	if (how == JOB_EXIT_NOT_STARTED && end->status != EXIT_WRAPPER) {
 		work->status = end->status;   /* CMD is missing or not executable, so no other job could run either */
 		job_pool_drain(&work->claim.pool);

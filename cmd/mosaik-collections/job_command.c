@@ -10,6 +10,7 @@
 #include "cmd/shared/verbs/change_text.h"
 #include "cmd/shared/stdio/hook.h"
 #include "io/os/stdio.h"
+#include "stores/collections/pqueue_control.h"
 
 static void set_number(const char *name, uint64_t number)
 {
@@ -48,10 +49,10 @@ void job_command_start(struct lease_supervisor *command, const struct job_claim 
 
 struct lease_take job_command_take(const struct collection_settings *settings)
 {
-	uint32_t tries = settings->retries < UINT32_MAX ? (uint32_t)settings->retries + 1 : UINT32_MAX;
+	uint32_t tries = settings->retries < PQUEUE_UNLIMITED ? (uint32_t)settings->retries + 1 : PQUEUE_UNLIMITED;
+	bool is_given = settings->retries != HOOK_RETRY_NEVER || settings->worker.attempts > 0;
 
-	return (struct lease_take){.highest = settings->highest,
-		.tries_max = settings->retries == HOOK_RETRY_NEVER ? 0 : tries};
+	return (struct lease_take){.highest = settings->highest, .tries_max = is_given ? tries : 0};
 }
 
 enum job_exit job_command_exit(const struct job_pool *pool, const struct job_slot *slot, const struct guardian_end *end)

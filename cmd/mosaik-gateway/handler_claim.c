@@ -144,7 +144,7 @@ static void step(struct task *task)
 	if (task_is_unwanted(task))
 		give_up(task, pool);
 	if (job_pool_start(pool, now, slot) && is_take(task))
-		job_pool_on_exit(pool, now, slot, JOB_EXIT_SUCCESS, 0);
+		job_pool_on_exit(pool, now, slot, JOB_EXIT_SUCCESS, NULL);
 	if (slot->state == JOB_RUNNING)
 		deliver(task, slot);
 	else if (job_pool_is_over(pool, now))

@@ -281,7 +281,7 @@ static msec step_job(struct run *run, struct user *user, msec now)
 		start_work(run, user, now);
 	if (now >= user->work_until) {
 		user->work_until = MSEC_NEVER;
-		job_pool_on_exit(pool, now, pool->slot, JOB_EXIT_SUCCESS, 0);
+		job_pool_on_exit(pool, now, pool->slot, JOB_EXIT_SUCCESS, NULL);
 	}
 	if (pool->slot->state == JOB_SWEEPING) {
 		expect(run, pool->slot->verdict == JOB_DONE, "a finished job was not acknowledged");

@@ -383,7 +383,7 @@ static void supervise(struct pool_world *world, struct job_pool *pool, struct jo
 		bool timed_out = attempt->how == JOB_EXIT_LEASE_OVER && job_pool_has_timed_out(pool, world->now, slot);
 
 		job_pool_on_exit(pool, world->now, slot, timed_out ? JOB_EXIT_TIMEOUT : attempt->how,
-			attempt->how != JOB_EXIT_SUCCESS);
+			&WORK_FAILURE(1));
 		require(world, !timed_out || slot->verdict == JOB_FAILED, "a timeout did not count as an attempt");
 		world->count[TIMEOUTS] += timed_out;
 	}

@@ -78,6 +78,8 @@ bool job_claim_receive(struct job_claim *claim, struct client_fact *fact)
 
 int job_claim_fault(const struct job_claim *claim)
 {
+	if (claim->pool.fault == ERROR_OLDER_MEMBER)
+		return remote_outcome(claim->remote, ERROR_OLDER_MEMBER);
 	return claim->pool.fault == OK ? EXIT_YES : remote_malformed();
 }
 
@@ -130,7 +132,7 @@ int job_claim_remove(struct job_claim *claim, bool highest, struct buffer *resul
 
 		if (status != EXIT_YES)
 			return status;
-		job_pool_on_exit(&claim->pool, guardian_clock(), slot, JOB_EXIT_SUCCESS, 0);
+		job_pool_on_exit(&claim->pool, guardian_clock(), slot, JOB_EXIT_SUCCESS, NULL);
 		status = job_claim_ask(claim, false);
 		if (status != EXIT_YES)
 			return status;

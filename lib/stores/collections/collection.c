@@ -244,6 +244,7 @@ void call_clear(struct call *call)
 	tree_clear(&call->self->tree);
 	tree_clear(&call->self->order);
 	tree_fini(&call->self->suspects);
+	tree_clear(&call->self->errors);
 	buffer_fini(&call->self->waits);
 	hold_clear(call->self);
 	expiry_clear(call->self);
@@ -314,6 +315,8 @@ static uint64_t needs(const void *self, struct bytes command)
 		return 0;
 	if (revision_command(op) != NULL)
 		return SKILL_GATE;
+	if (op >= JOB_GOVERNED && op <= JOB_RESUME)
+		return SKILL_V0_8;
 	return (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
 }
 
@@ -344,6 +347,7 @@ static void keep_hash_up(struct collection *self)
 	tree_digest_keep_up(&self->tree);
 	tree_digest_keep_up(&self->holds);
 	tree_digest_keep_up(&self->due);
+	tree_digest_keep_up(&self->errors);
 }
 
 static void apply(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
@@ -478,6 +482,9 @@ static void *freeze(const void *self)
 	frozen->base_revision = collection->base_revision;
 	frozen->suspects = tree_snapshot(&collection->suspects);
 	frozen->evictions = collection->evictions;
+	frozen->mode = collection->mode;
+	frozen->finished = collection->finished;
+	frozen->errors = tree_snapshot(&collection->errors);
 	frozen->staging = staging_freeze(collection->staging);
 	return frozen;
 }
@@ -572,7 +579,10 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	empty_tree(&collection->holds);
 	empty_tree(&collection->due);
 	empty_tree(&collection->by_due);
-	collection->age = 0;
+	empty_tree(&collection->errors);
+	collection->age = collection->finished = 0;
+	collection->mode = QUEUE_UNGOVERNED;
+	collection->policy = (struct retry_policy){0};
 	staging_discard(collection);
 	tree_fini(&collection->suspects);
 	buffer_fini(&collection->waits);

@@ -82,6 +82,14 @@ uint64_t expiry_left(const struct collection *self, struct bytes key)
 	return left > elapsed ? left - elapsed : 1;
 }
 
+uint64_t expiry_wall(const struct collection *self, struct bytes key)
+{
+	const struct tree_entry *entry = expiry_is_anchored(self) ? tree_get(&self->due, key) : NULL;
+	uint64_t due = entry != NULL ? bytes_get_be64(tree_entry_value(entry).data) : 0;
+
+	return due & FRESH ? 0 : due;
+}
+
 void expiry_set_time(void *self, msec now)
 {
 	struct collection *collection = self;

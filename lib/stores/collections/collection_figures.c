@@ -16,6 +16,8 @@ void collection_figures(const void *self, struct state_figures *out)
 	out->entries = out->jobs_ready = tree_count(&collection->order);
 	out->jobs_age = (uint64_t)waits_longest(collection);
 	out->jobs_lost = collection->evictions;
+	out->jobs_finished = collection->mode != QUEUE_UNGOVERNED ? collection->finished : STATE_FIGURE_NONE;
+	out->is_on_hold = collection->mode == QUEUE_ON_HOLD;
 	out->jobs_running = out->jobs_failed = out->jobs_retrying = 0;
 	for (uint64_t at = 0; at < tree_count(&collection->holds); at++) {
 		struct bytes key = tree_entry_key(tree_at(&collection->holds, at));
@@ -25,6 +27,6 @@ void collection_figures(const void *self, struct state_figures *out)
 			continue;
 		out->jobs_running += lease.state == LEASE_ACTIVE;
 		out->jobs_failed += lease.state == LEASE_FAILED;
-		out->jobs_retrying += lease.state == LEASE_BACKOFF;
+		out->jobs_retrying += pqueue_awaits_retry(collection, key);
 	}
 }

@@ -10,6 +10,7 @@
 #include "stores/collections/result.h"
 #include "stores/collections/lease_expiry.h"
 #include "core/wire/cbor.h"
+#include "core/work/retry_policy.h"
 
 #define PART_BIT(part) (1u << (part))
 #define WITH_PRIORITY PART_BIT(PART_PRIORITY)
@@ -29,7 +30,10 @@ enum hold_op {
 	HOLD_OPS_END
 };
 enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END };  /* staging.h; of all kinds */
-enum job_op { JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL, JOB_GATED, JOB_TIME, JOB_DISMISS, JOB_RENEW_FOR };   /* of pqueue */
+enum job_op {   /* of pqueue */
+	JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL, JOB_GATED, JOB_TIME, JOB_DISMISS, JOB_RENEW_FOR,
+	JOB_GOVERNED, JOB_FAIL_WITH, JOB_RETRY_NOW, JOB_PAUSE, JOB_RESUME
+};
 enum revision_op { REVISION_STAMP = 64, REVISION_TRANSACTION };   /* of map */
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
@@ -44,8 +48,12 @@ enum pqueue_op {
 	PQUEUE_REMOVE_RANGE, PQUEUE_TAKE_MIN, PQUEUE_TAKE_MAX, PQUEUE_CLEAR
 };
 enum pqueue_query {
-	PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_FAILURES, PQUEUE_QUERIES
+	PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_FAILURES,
+	PQUEUE_ERRORS, PQUEUE_STATUS, PQUEUE_PAUSE, PQUEUE_QUERIES
 };
+
+/* A queue is ungoverned until its first command of pqueue_control.h, and so long its snapshots are those of 0.7. */
+enum queue_mode { QUEUE_UNGOVERNED, QUEUE_GOVERNED, QUEUE_ON_HOLD };
 
 /* What the leader has seen of holds, and since when: see collection_expiry.c. */
 struct hold_clock {
@@ -62,6 +70,7 @@ struct collection {
 	struct collection_shape shape;
 	uint64_t capacity;           /* in force; the content may exceed it; 0: none */
 	bool is_capacity_edited;
+	struct retry_policy policy;  /* pqueue: the settings in the log */
 	struct tree tree;            /* the content: key to value; pqueue: see pqueue.c; vec, cell, once: empty keys */
 	struct tree order;           /* pqueue: by priority, then key, without those that are held; others: empty */
 	struct tree holds;           /* key to struct hold: see lease.c; mostly empty */
@@ -73,6 +82,9 @@ struct collection {
 	uint64_t next_revision;      /* map: of the command that is being applied; not part of the content */
 	struct tree suspects;        /* pqueue: see pqueue_workers.c */
 	uint64_t evictions;          /* pqueue: since the last pqueue_dismiss */
+	enum queue_mode mode;        /* pqueue; for these three, see pqueue_control.c */
+	uint64_t finished;
+	struct tree errors;
 	struct staging *staging;     /* the restore in progress (staging.h), or NULL */
 	struct hold_clock clock;     /* not part of the content; nor is this: */
 	uint64_t passed;             /* how often time has passed here */
@@ -96,6 +108,7 @@ struct call {
 	uint64_t ttl;                /* or get this TTL in msec; 0: none */
 	msec wall;                   /* set by pqueue_stamp; 0: the command has no stamp */
 	bool is_gated;               /* set by pqueue_gated */
+	const struct retry_policy *policy;   /* set by pqueue_governed, and complete; NULL: the rules of 0.7 apply */
 };
 
 /* Some of the parts of an entry. Borrowed. */
@@ -274,6 +287,7 @@ bool expiry_has(const struct collection *self, struct bytes key);            /* 
 uint64_t expiry_remaining(const struct collection *self, struct bytes key);   /* msec of it, at least 1; 0: it has none */
 /* Estimates the msec until the key's TTL or delay ends, at least 1. Returns 0 if it has none. Only for queries. */
 uint64_t expiry_left(const struct collection *self, struct bytes key);
+uint64_t expiry_wall(const struct collection *self, struct bytes key);   /* when a delay ends, in msec since 1970; 0: unknown */
 void expiry_set_time(void *self, msec now);
 void expiry_set_group(void *self, const struct state_group *group);
 bool expiry_has_wall(const struct collection *self);      /* commands may carry the bounds of self->group */
@@ -294,6 +308,7 @@ struct parts pqueue_parts(const struct tree_entry *entry);
 void pqueue_enter(struct collection *self, const struct parts *parts);   /* into self->order */
 void pqueue_leave(struct collection *self, const struct parts *parts);   /* which it is in */
 void pqueue_delay_ends(struct call *call, struct bytes key);             /* in pqueue_lease.c */
+uint64_t pqueue_running(const struct collection *self);                  /* likewise; also revoked claims, whose workers still run */
 command_function *pqueue_job_command(uint64_t op);                       /* NULL: not one of enum job_op */
 uint64_t pqueue_conditions_need(struct bytes command);                   /* the capabilities for the conditions of a push */
 void pqueue_check(const struct collection *self);

@@ -12,6 +12,7 @@ bool collection_configure(void *self, const struct store_settings *edit)
 		collection->capacity = edit->capacity;
 		collection->is_capacity_edited = true;
 	}
+	collection->policy = retry_policy_merge(store_settings_retry_policy(edit), collection->policy);
 	return true;
 }
 
@@ -26,6 +27,7 @@ void collection_describe(const void *self, struct store_info *info)
 	buffer_fini(&types);
 	info->settings.capacity = collection->capacity;
 	info->founding_capacity = collection->shape.capacity;
+	info->is_on_hold = collection->mode == QUEUE_ON_HOLD;
 	info->entries = tree_count(&collection->tree);
 	info->bytes = collection_size(collection);
 }

@@ -32,7 +32,8 @@ uint64_t collection_size(const void *self)
 	const struct collection *collection = self;
 
 	return size_of(&collection->tree) + size_of(&collection->order) + size_of(&collection->holds) +
-		size_of(&collection->due) + size_of(&collection->by_due) + staging_size(collection->staging);
+		size_of(&collection->due) + size_of(&collection->by_due) + size_of(&collection->errors) +
+		staging_size(collection->staging);
 }
 
 uint64_t collection_overhead(const void *self)
@@ -40,8 +41,8 @@ uint64_t collection_overhead(const void *self)
 	const struct collection *collection = self;
 
 	return tree_waste(&collection->tree) + tree_waste(&collection->order) + tree_waste(&collection->holds) +
-		tree_waste(&collection->due) + tree_waste(&collection->by_due) + size_of(&collection->suspects) +
-		collection->waits.capacity;
+		tree_waste(&collection->due) + tree_waste(&collection->by_due) + tree_waste(&collection->errors) +
+		size_of(&collection->suspects) + collection->waits.capacity;
 }
 
 static const struct tree_entry *replaced_by(const struct estimate *estimate, struct bytes key)

@@ -185,7 +185,8 @@ static bool has_next_page(const struct collection *self, uint64_t op, struct byt
 	struct result result;
 
 	_Static_assert(KEYED_GET == (int)VEC_GET && KEYED_GET == (int)PQUEUE_GET, "all kinds number their get alike");
-	if ((op == KEYED_GET && !self->kind->single) || (op == KEYED_REVISION && self->kind == &map_kind))
+	if ((op == KEYED_GET && !self->kind->single) || (op == KEYED_REVISION && self->kind == &map_kind) ||
+		(op == PQUEUE_STATUS && self->kind == &pqueue_kind))
 		return true; /* the client may read further entries of this version */
 	if (op == EXPORT_STATES && self->shape.kind == COLLECTION_PQUEUE)
 		return true;

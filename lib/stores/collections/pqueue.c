@@ -136,6 +136,9 @@ static bool set_state(struct collection *self, struct bytes key, const struct pq
 	bool is_claimed = hold_revoke(self, key);    /* then the job enters the order when its worker's claim ends */
 
 	suspect_forget(self, key);
+	control_set_error(self, key, bytes_of(NULL, 0));
+	if (self->mode != QUEUE_UNGOVERNED && pqueue_awaits_retry(self, key))
+		expiry_forget(self, key);            /* a new job keeps the delay of a push, but not a backoff */
 	if (!is_claimed)
 		hold_remove(self, key);
 	if (state == NULL)
@@ -190,6 +193,7 @@ static struct tree_entry *take(struct call *call, struct bytes key)
 		hold_forget(call->self, parts.part[PART_KEY]);
 	expiry_forget(call->self, parts.part[PART_KEY]);
 	suspect_forget(call->self, parts.part[PART_KEY]);
+	control_set_error(call->self, parts.part[PART_KEY], bytes_of(NULL, 0));
 	if (!was_out)
 		pqueue_leave(call->self, &parts);
 	parts.mask = WITH_KEY;
@@ -465,7 +469,7 @@ static void remove_range(struct call *call)
 
 static void take_end(struct call *call, bool highest)
 {
-	uint64_t count = tree_count(&call->self->order);
+	uint64_t count = control_available(call->self);
 	struct tree_entry *old;
 	struct result result;
 
@@ -481,6 +485,7 @@ static void take_end(struct call *call, bool highest)
 		return;
 	}
 	call_answer(call, &result);
+	control_count_finished(call->self);
 	old = take(call, result.value[1]);
 	tree_entry_drop(old);
 }
@@ -512,9 +517,10 @@ static command_function *const commands[] = {
 command_function *pqueue_job_command(uint64_t op)
 {
 	static command_function *const job_commands[] = {pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails,
-		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses, pqueue_renews_for};
+		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses, pqueue_renews_for, control_governs,
+		pqueue_fails_with, pqueue_retries_now, control_pauses, control_resumes};
 
-	return op >= JOB_STAMP && op <= JOB_RENEW_FOR ? job_commands[op - JOB_STAMP] : NULL;
+	return op >= JOB_STAMP && op <= JOB_RESUME ? job_commands[op - JOB_STAMP] : NULL;
 }
 
 /* ---- queries ---- */
@@ -652,6 +658,9 @@ static query_function *const pqueue_queries[PQUEUE_QUERIES] = {
 	[PQUEUE_HELD] = pqueue_query_held,
 	[PQUEUE_CLAIMED] = pqueue_query_claimed,
 	[PQUEUE_FAILURES] = pqueue_query_failures,
+	[PQUEUE_ERRORS] = pqueue_query_errors,
+	[PQUEUE_STATUS] = control_query_status,
+	[PQUEUE_PAUSE] = control_query_pause,
 };
 
 void pqueue_check(const struct collection *self)
@@ -662,6 +671,8 @@ void pqueue_check(const struct collection *self)
 	tree_check_order(&self->order);
 	for (uint64_t rank = 0; rank < tree_count(&self->suspects); rank++)
 		ASSERT(tree_get(&self->tree, tree_entry_key(tree_at(&self->suspects, rank))) != NULL);
+	for (uint64_t rank = 0; rank < tree_count(&self->errors); rank++)
+		ASSERT(control_may_have_error(self, tree_entry_key(tree_at(&self->errors, rank))));
 	ASSERT(count + hold_check(self) == tree_count(&self->tree));
 	for (uint64_t rank = 0; rank < count; rank++) {
 		struct parts parts = pqueue_parts(pqueue_at(self, rank));

@@ -3,9 +3,12 @@
  *
  *      [null, null, key, is_excused]    for each suspect
  *      [null, null, null, evictions]    unless the count is 0
+ *
+ * Only those of pqueue_control.c come later.
  */
 #include "stores/collections/pqueue_gated.h"
 
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_internal.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "core/wire/skill.h"
@@ -44,7 +47,8 @@ void pqueue_renew_for(struct buffer *out, struct bytes key, const struct id *hol
 
 void pqueue_applies_gated(struct call *call)
 {
-	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes, .is_gated = true};
+	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes, .is_gated = true,
+		.policy = call->policy};
 	uint64_t wall = cbor_uint_up_to(&call->in, PQUEUE_WALL_MAX), op = command_open(&inner.in, cbor_bytes(&call->in));
 
 	if ((wall != 0 && wall < PQUEUE_WALL_MIN) || (op != JOB_STAMP && op != JOB_PUSH_WITH && op != HOLD_PUSH_JOBS))
@@ -68,25 +72,57 @@ void pqueue_dismisses(struct call *call)
 
 /* ---- the operations of the state ---- */
 
+/* Returns whether the queue's retry policy applies to the command; see pqueue_control.h. */
+static bool is_governed(const struct collection *queue, uint64_t op)
+{
+	return op == JOB_FAIL_WITH ||
+		((queue->group.capabilities & SKILL_V0_8) && (op == HOLD_CLAIM || op == JOB_FAIL || op == HOLD_BACK));
+}
+
+static void govern(const struct collection *queue, struct buffer *command)
+{
+	const struct retry_policy own = control_own_policy(queue);
+	struct buffer wrapped = {0};
+
+	pqueue_governed(&wrapped, &own, buffer_bytes(command));
+	buffer_fini(command);
+	*command = wrapped;
+}
+
 enum error gated_prepare(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out)
 {
 	const struct collection *queue = self;
 	enum worker_rule rule = workers_judge(queue, proposer->now, command);
 	enum error error = pqueue_prepare(self, proposer, command, out);
 	struct buffer wrapped = {0};
+	struct cbor in;
+	uint64_t op = command_open(&in, command);
 
 	if (error != OK)
 		return error;
 	if (rule == WORKER_WITHHELD) {
 		buffer_clear(out);
 		pqueue_stamp(out, proposer->wall, bytes_of(NULL, 0));
-	} else if (rule == WORKER_GATED || pqueue_may_delay_or_evict(queue, command)) {
+	} else if (rule == WORKER_GATED || pqueue_may_delay_or_evict(queue, command) ||
+		(is_governed(queue, op) && op != HOLD_CLAIM)) {
 		pqueue_gated(&wrapped, expiry_has_wall(queue) ? proposer->now + queue->group.latest_ahead : 0,
 			out->size > 0 ? buffer_bytes(out) : command);
 		buffer_fini(out);
 		*out = wrapped;
 	}
+	if (is_governed(queue, op))
+		govern(queue, out);
 	return OK;
+}
+
+static uint64_t count_own_items(const struct collection *queue)
+{
+	return tree_count(&queue->suspects) + (queue->evictions > 0);
+}
+
+static uint64_t count_items(const struct collection *queue)
+{
+	return count_own_items(queue) + control_count_items(queue);
 }
 
 static void put_item(const struct collection *queue, uint64_t rank, struct buffer *out)
@@ -96,15 +132,14 @@ static void put_item(const struct collection *queue, uint64_t rank, struct buffe
 
 	cbor_put_array(&item, ITEM_ELEMENTS);
 	cbor_put_null(&item);
-	cbor_put_null(&item);
-	command_optional(&item, suspect != NULL, suspect != NULL ? tree_entry_key(suspect) : bytes_of(NULL, 0));
-	cbor_put_uint(&item, suspect != NULL ? tree_entry_value(suspect).size : queue->evictions);
+	if (rank < count_own_items(queue)) {
+		cbor_put_null(&item);
+		command_optional(&item, suspect != NULL, suspect != NULL ? tree_entry_key(suspect) : bytes_of(NULL, 0));
+		cbor_put_uint(&item, suspect != NULL ? tree_entry_value(suspect).size : queue->evictions);
+	} else {
+		control_put_item(queue, rank - count_own_items(queue), &item);
+	}
 	cbor_put_buffer(out, &item);
-}
-
-static uint64_t count_items(const struct collection *queue)
-{
-	return tree_count(&queue->suspects) + (queue->evictions > 0);
 }
 
 bool gated_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
@@ -133,6 +168,8 @@ enum error gated_add_item(void *self, struct bytes item)
 	if (cbor_init_list(&in, item, SIZE_MAX) != ITEM_ELEMENTS)
 		return count_items(queue) == 0 ? serial_add_item(self, item) : ERROR_MALFORMED;
 	cbor_null(&in);
+	if (control_count_items(queue) > 0 || cbor_peek(&in) != CBOR_NULL)
+		return control_add_item(queue, &in);
 	cbor_null(&in);
 	key = call_optional(&in, &has_key);
 	number = cbor_uint_up_to(&in, has_key ? 1 : INT64_MAX);
@@ -151,10 +188,10 @@ enum error gated_add_item(void *self, struct bytes item)
 struct id gated_hash(const void *self)
 {
 	const struct collection *queue = self;
-	struct id digest = serial_hash(self), suspects;
+	struct id digest = control_hash(queue, serial_hash(self)), suspects;
 	uint8_t evictions[8];
 
-	if (count_items(queue) == 0)
+	if (count_own_items(queue) == 0)
 		return digest;
 	suspects = tree_digest(&queue->suspects);
 	digest = id_derive(&digest, bytes_of(suspects.byte, ID_SIZE));

@@ -11,9 +11,10 @@ extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];   
 void pqueue_pushes_jobs(struct call *call);                                            /* the complete command */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer);
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
-query_function pqueue_query_failures;
+query_function pqueue_query_failures, pqueue_query_errors;
 command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
-command_function pqueue_applies_gated, pqueue_dismisses, pqueue_renews_for;
+command_function pqueue_applies_gated, pqueue_dismisses, pqueue_renews_for, pqueue_fails_with, pqueue_retries_now;
+bool pqueue_awaits_retry(const struct collection *self, struct bytes key);             /* after a failed attempt */
 bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes command);
 
 /* pqueue_workers.c */
@@ -25,6 +26,26 @@ void suspect_set(struct collection *self, struct bytes key, bool is_excused);
 void suspect_forget(struct collection *self, struct bytes key);
 bool suspect_is_excused(const struct collection *self, struct bytes key);
 uint64_t suspect_flag(const struct collection *self, struct bytes key, const struct id *holder);   /* WORKER_SUSPECT or 0 */
+
+/* pqueue_control.c */
+command_function control_governs, control_pauses, control_resumes;
+query_function control_query_status, control_query_pause;
+void control_begin(struct collection *self);                              /* ends QUEUE_UNGOVERNED */
+struct retry_policy control_own_policy(const struct collection *self);    /* of this member; a default is unset */
+struct retry_policy control_policy(const struct collection *self, struct retry_policy fallback);   /* in force, and complete */
+uint32_t control_limit(const struct retry_policy *policy, uint32_t requested);                     /* for lease.tries_max */
+uint64_t control_terms(const struct retry_policy *policy, const struct lease *lease);              /* for result.revision */
+struct work_failure control_read_failure(struct cbor *in);                /* the last arguments of pqueue_fail_with */
+uint64_t control_available(const struct collection *self);                /* the ready jobs, but 0 during a pause */
+void control_count_finished(struct collection *self);
+void control_set_error(struct collection *self, struct bytes key, struct bytes error);   /* empty: removes it */
+struct bytes control_error(const struct collection *self, struct bytes key);             /* borrowed; empty: none */
+bool control_may_have_error(const struct collection *self, struct bytes key);
+/* For the operations in pqueue_gated.c, which handle the head of an item and its first element. */
+uint64_t control_count_items(const struct collection *self);
+void control_put_item(const struct collection *self, uint64_t rank, struct buffer *item);
+MUST_CHECK enum error control_add_item(struct collection *self, struct cbor *in);
+struct id control_hash(const struct collection *self, struct id digest);
 
 /* pqueue_waits.c */
 uint32_t waits_add(struct collection *self);   /* a job is ready now; returns the argument for waits_remove */

@@ -7,6 +7,7 @@
  *                         +--> FAILED, after tries_max attempts
  *
  * A job that was pushed with a delay has no lease. It is in `due` (collection_expiry.c), and is queued when that time has come.
+ * A governed queue (pqueue_control.h) keeps a backoff there too, beside a QUEUED lease, and no longer enters BACKOFF.
  *
  * A revoked claim is ACTIVE too. When it ends, the changed job is queued as a new one.
  *
@@ -70,18 +71,19 @@ static void begin_lease(struct call *call, enum lease_form form)
 		cbor_fail(&call->in);
 	if (cbor_end(&call->in) != OK)
 		return;
-	entry = next_job(call->self, highest, last_key);
+	entry = control_available(call->self) > 0 ? next_job(call->self, highest, last_key) : NULL;
 	if (call->is_gated && entry != NULL && tree_get(&call->self->holds, tree_entry_key(entry)) != NULL)
 		entry = next_new_job(call->self, highest);
 	workers_note(call->self, &lease.holder);
 	if (entry == NULL) {
-		call_outcome(call, tree_count(&call->self->order) > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, 0);
+		call_outcome(call, control_available(call->self) > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, 0);
 		return;
 	}
 	parts = pqueue_parts(entry);
 	lease.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + (before.tries < UINT32_MAX) : 1;
-	lease.tries_max = (uint32_t)tries_max;
+	lease.tries_max = call->policy != NULL ? control_limit(call->policy, (uint32_t)tries_max) : (uint32_t)tries_max;
 	result = pqueue_found(entry, lease.tries | suspect_flag(call->self, parts.part[PART_KEY], &lease.holder));
+	result.revision = call->policy != NULL ? control_terms(call->policy, &lease) : 0;
 	if (form != LEASE_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
 		call_outcome(call, OUTCOME_LARGE, 0);
 		return;
@@ -147,6 +149,7 @@ static void end(struct call *call)
 	hold_forget(call->self, key);
 	suspect_forget(call->self, key);
 	workers_note(call->self, &holder);
+	control_count_finished(call->self);
 	tree_entry_drop(tree_remove(&call->self->tree, key));
 	call_changed(call, CHANGE_DONE, &parts);
 }
@@ -191,6 +194,7 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 		lease->state = LEASE_FAILED;
 	else
 		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
+	control_set_error(call->self, key, bytes_of(NULL, 0));
 	if (lease->state == LEASE_FAILED && call->wall != 0)
 		lease->renewals = lease_failure_pack((struct lease_failure){call->wall, status});
 	if (lease->state == LEASE_QUEUED && lease->tries == 0)
@@ -200,6 +204,24 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 	if (lease->state == LEASE_FAILED)
 		call_changed(call, CHANGE_FAILED, &parts);
 	enter_if_ready(call, &parts);
+}
+
+/* Ends an attempt by the queue's policy. A revoked claim has no attempt that could fail. */
+static void fail_by(struct call *call, const struct retry_policy *policy, struct bytes key, struct lease *lease,
+	const struct work_failure *failure)
+{
+	const struct retry_policy terms = {lease->tries_max > 0 ? lease->tries_max : RETRY_UNLIMITED, policy->backoff};
+	const struct retry_decision decision = retry_decide(&terms, lease->tries, failure);
+
+	if (decision.verdict == RETRY_GIVE_UP) {
+		lease->tries_max = lease->tries;
+	} else if (decision.delay > 0 && lease->form != LEASE_REVOKED) {
+		expiry_forget(call->self, key);
+		expiry_begin(call->self, key, (uint64_t)decision.delay);
+	}
+	requeue(call, key, lease, 0, failure->status);
+	if (lease->state == LEASE_FAILED)
+		control_set_error(call->self, key, failure->error);
 }
 
 void pqueue_delay_ends(struct call *call, struct bytes key)
@@ -233,7 +255,10 @@ static void give_back(struct call *call)
 	if (!check_holder(call, key, &holder, &lease) && !(undone && has_failed_under(call->self, key, &holder, &lease)))
 		return;
 	lease.tries -= undone;
-	requeue(call, key, &lease, (uint32_t)delay, LEASE_NO_STATUS);
+	if (call->policy != NULL && !undone)
+		fail_by(call, call->policy, key, &lease, &WORK_FAILURE(LEASE_NO_STATUS));
+	else
+		requeue(call, key, &lease, (uint32_t)delay, LEASE_NO_STATUS);
 }
 
 void pqueue_fails(struct call *call)
@@ -243,8 +268,27 @@ void pqueue_fails(struct call *call)
 	uint64_t delay = cbor_uint_up_to(&call->in, UINT32_MAX), status = cbor_uint_up_to(&call->in, UINT8_MAX);
 	struct lease lease;
 
-	if (check_holder(call, key, &holder, &lease))
+	if (!check_holder(call, key, &holder, &lease))
+		return;
+	if (call->policy != NULL)
+		fail_by(call, call->policy, key, &lease, &WORK_FAILURE((int)status));
+	else
 		requeue(call, key, &lease, (uint32_t)delay, (int)status);
+}
+
+/* A command that leaves no room for a wrapper has no call->policy. */
+void pqueue_fails_with(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	const struct work_failure failure = control_read_failure(&call->in);
+	const struct retry_policy logged = control_policy(call->self, (struct retry_policy){0});
+	struct lease lease;
+
+	if (!check_holder(call, key, &holder, &lease))
+		return;
+	control_begin(call->self);
+	fail_by(call, call->policy != NULL ? call->policy : &logged, key, &lease, &failure);
 }
 
 static void release(struct call *call)
@@ -271,7 +315,8 @@ static void release(struct call *call)
 		LEASE_NO_STATUS);
 }
 
-static void retry(struct call *call)
+/* The complete command that queues many jobs. `queue` returns whether it has queued one. */
+static void queue_many(struct call *call, bool (*queue)(struct call *call, struct bytes key))
 {
 	uint64_t count = 0;
 	struct parts parts;
@@ -279,17 +324,61 @@ static void retry(struct call *call)
 
 	if (!call_reads_many(call, WITH_KEY, &keys))
 		return;
-	while (walk_next(&keys, &parts)) {
-		struct bytes key = parts.part[PART_KEY];
-		struct lease lease;
-
-		if (!hold_find(call->self, key, &lease) || lease.state != LEASE_FAILED)
-			continue;
-		lease.tries = 0;
-		requeue(call, key, &lease, 0, LEASE_NO_STATUS);
-		count++;
-	}
+	while (walk_next(&keys, &parts))
+		count += queue(call, parts.part[PART_KEY]);
 	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
+}
+
+static bool queue_failed(struct call *call, struct bytes key)
+{
+	struct lease lease;
+
+	if (!hold_find(call->self, key, &lease) || lease.state != LEASE_FAILED)
+		return false;
+	lease.tries = 0;
+	requeue(call, key, &lease, 0, LEASE_NO_STATUS);
+	return true;
+}
+
+static void retry(struct call *call)
+{
+	queue_many(call, queue_failed);
+}
+
+bool pqueue_awaits_retry(const struct collection *self, struct bytes key)
+{
+	struct lease lease;
+
+	return hold_find(self, key, &lease) &&
+		(lease.state == LEASE_BACKOFF || (lease.state == LEASE_QUEUED && expiry_has(self, key)));
+}
+
+static bool queue_waiting(struct call *call, struct bytes key)
+{
+	struct lease lease;
+
+	if (!pqueue_awaits_retry(call->self, key) || !hold_find(call->self, key, &lease))
+		return false;
+	expiry_forget(call->self, key);
+	requeue(call, key, &lease, 0, LEASE_NO_STATUS);
+	return true;
+}
+
+void pqueue_retries_now(struct call *call)
+{
+	queue_many(call, queue_waiting);
+}
+
+uint64_t pqueue_running(const struct collection *self)
+{
+	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+	const struct tree_entry *entry;
+	uint64_t running = 0;
+	struct lease lease;
+
+	while (self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL)
+		running += hold_unpack(tree_entry_value(entry), &lease) && lease.state == LEASE_ACTIVE;
+	return running;
 }
 
 command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
@@ -304,31 +393,34 @@ command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_RETRY - HOLD_PUT] = retry,
 };
 
-enum held_list { LIST_TAKEN, LIST_FAILED, LIST_FAILURES };
+enum held_list { LIST_TAKEN, LIST_FAILED, LIST_FAILURES, LIST_ERRORS };
 
-/* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without its host. */
-static bool list_job(enum held_list list, const struct parts *parts, const struct lease *lease, struct buffer *found)
+/* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without host and error. */
+static bool list_job(enum held_list list, const struct parts *parts, const struct lease *lease, struct bytes error,
+	struct buffer *found)
 {
 	uint8_t tries[TYPE_NUMBER_SIZE], failure[TYPE_NUMBER_SIZE];
 	struct bytes host = lease->host;
-	size_t size = found->size + (list == LIST_FAILURES ? 2 : 1) * sequence_size(bytes_of(tries, sizeof tries));
+	size_t size = found->size + (list >= LIST_FAILURES ? 2 : 1) * sequence_size(bytes_of(tries, sizeof tries));
 
 	type_put_u64(lease->tries, tries);
 	for (unsigned part = 0; part < PARTS; part++)
 		size += sequence_size(parts->part[part]);
-	if (size + sequence_size(host) > LISTED_MAX) {
+	if (size + sequence_size(host) + (list == LIST_ERRORS ? sequence_size(error) : 0) > LISTED_MAX) {
 		if (found->size > 0)
 			return false;
-		host.size = 0;
+		host.size = error.size = 0;
 	}
 	for (unsigned part = 0; part < PARTS; part++)
 		sequence_put(found, parts->part[part]);
 	sequence_put(found, host);
 	sequence_put(found, bytes_of(tries, sizeof tries));
-	if (list == LIST_FAILURES) {
+	if (list >= LIST_FAILURES) {
 		type_put_u64(lease->renewals, failure);
 		sequence_put(found, bytes_of(failure, sizeof failure));
 	}
+	if (list == LIST_ERRORS)
+		sequence_put(found, error);
 	return true;
 }
 
@@ -377,7 +469,8 @@ static void list_held(const struct collection *self, enum held_list list, const 
 		if (entry == NULL || !hold_takes_out(self, key) || (lease.state == LEASE_FAILED) != failed)
 			continue;
 		parts = pqueue_parts(entry);
-		has_more = found.size > COLLECTION_ENTRY_MAX / 2 || !list_job(list, &parts, &lease, &found);
+		has_more = found.size > COLLECTION_ENTRY_MAX / 2 ||
+			!list_job(list, &parts, &lease, control_error(self, key), &found);
 	}
 	answer_put(answer,
 		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1});
@@ -395,13 +488,23 @@ void pqueue_query_held(const struct collection *self, struct cbor *in, struct bu
 }
 
 /* [the last key that was listed, or null] */
-void pqueue_query_failures(const struct collection *self, struct cbor *in, struct buffer *answer)
+static void query_failed(const struct collection *self, enum held_list list, struct cbor *in, struct buffer *answer)
 {
 	bool has_after;
 	struct bytes after = call_optional(in, &has_after);
 
 	if (cbor_end(in) == OK)
-		list_held(self, LIST_FAILURES, has_after ? &after : NULL, answer);
+		list_held(self, list, has_after ? &after : NULL, answer);
+}
+
+void pqueue_query_failures(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	query_failed(self, LIST_FAILURES, in, answer);
+}
+
+void pqueue_query_errors(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	query_failed(self, LIST_ERRORS, in, answer);
 }
 
 /* [holder]. The key cannot select the job, because it may itself be too long for the result of the claim. */
@@ -409,6 +512,7 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 {
 	struct id holder = cbor_id(in);
 	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+	const struct retry_policy policy = control_policy(self, control_own_policy(self));
 	struct result result = {.outcome = OUTCOME_NOTHING};
 	const struct tree_entry *entry;
 	struct lease lease;
@@ -419,5 +523,7 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 		if (hold_is_of(self, tree_entry_key(entry), &holder, &lease) && lease.form == LEASE_CLAIMED)
 			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)),
 				lease.tries | suspect_flag(self, tree_entry_key(entry), &holder));
+	if (result.outcome == OUTCOME_DONE && self->mode != QUEUE_UNGOVERNED)
+		result.revision = control_terms(&policy, &lease);
 	answer_put(answer, &result);
 }

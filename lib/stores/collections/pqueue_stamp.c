@@ -63,13 +63,14 @@ static bool grants_lease(uint64_t op)
 
 static bool takes_stamp(uint64_t op)
 {
-	return grants_lease(op) || op == HOLD_BACK || op == HOLD_RELEASE || op == JOB_ADD || op == JOB_FAIL;
+	return grants_lease(op) || op == HOLD_BACK || op == HOLD_RELEASE || op == JOB_ADD || op == JOB_FAIL || op == JOB_FAIL_WITH;
 }
 
 void pqueue_stamps(struct call *call)
 {
 	struct collection *self = call->self;
-	struct call inner = {.self = self, .result = call->result, .changes = call->changes, .is_gated = call->is_gated};
+	struct call inner = {.self = self, .result = call->result, .changes = call->changes, .is_gated = call->is_gated,
+		.policy = call->policy};
 	uint64_t before = self->serial, op;
 	struct bytes command;
 
@@ -77,6 +78,8 @@ void pqueue_stamps(struct call *call)
 	command = cbor_bytes(&call->in);
 	op = command_open(&inner.in, command);
 	if (inner.wall < PQUEUE_WALL_MIN || (command.size > 0 && !takes_stamp(op)))
+		cbor_fail(&call->in);
+	if (op == JOB_FAIL_WITH && call->policy == NULL)   /* a plain stamp passes the gate, and 0.7 rejects this one */
 		cbor_fail(&call->in);
 	if (cbor_end(&call->in) != OK)
 		return;

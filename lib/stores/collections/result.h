@@ -2,7 +2,7 @@
  * result.h - what a command did or what a query found, in one form for all collections.
  *
  *      [outcome, count, [value, ...]]        the values as in their stored form (type.h); [null]: left out, too long
- *      [outcome, count, [value, ...], revision]        only if the request asked for a revision
+ *      [outcome, count, [value, ...], revision]        only if the request asked for a revision, or is a claim
  */
 #ifndef COLLECTIONS_RESULT_H
 #define COLLECTIONS_RESULT_H
@@ -35,7 +35,7 @@ struct result {
 	struct bytes value[RESULT_VALUES_MAX];           /* borrowed */
 	size_t values;
 	bool left_out;                                   /* the values were too long for a result; `values` is 0 */
-	uint64_t revision;                               /* see map_wire.h; 0: none */
+	uint64_t revision;                               /* see map_wire.h; of a claim, pqueue_terms_read; 0: none */
 };
 
 /* Appends a result. Leaves out the values if the result might otherwise be longer than `most` bytes. */

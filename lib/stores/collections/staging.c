@@ -124,6 +124,7 @@ static void empty_hidden(struct collection *self)
 	tree_discard(&hidden->holds, &self->tree);
 	tree_discard(&hidden->due, &self->tree);
 	tree_discard(&hidden->by_due, &self->tree);
+	tree_discard(&hidden->errors, &self->tree);
 	self->staging->hidden.ops->clear(hidden);
 }
 
@@ -182,19 +183,6 @@ static enum outcome add_part(const struct collection *self, struct bytes part)
 }
 
 /* ---- replacing the content ---- */
-
-/* Includes revoked claims, because their workers are still running. */
-static uint64_t running_jobs(const struct collection *self)
-{
-	struct tree_cursor cursor = tree_seek(&self->holds, 0);
-	const struct tree_entry *entry;
-	uint64_t running = 0;
-	struct lease lease;
-
-	while (self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL)
-		running += hold_find(self, tree_entry_key(entry), &lease) && lease.state == LEASE_ACTIVE;
-	return running;
-}
 
 static bool changes_once(const struct collection *self, const struct collection *hidden)
 {
@@ -259,6 +247,9 @@ static void replace_content(struct collection *self)
 	self->base_revision = revision_assign(&old);
 	self->serial = old.serial;
 	self->evictions = old.evictions;
+	self->policy = old.policy;
+	self->mode = old.mode;
+	self->finished = old.finished;
 	self->staging = staging;
 	old.staging = NULL;
 	*hidden = old;
@@ -277,7 +268,7 @@ static void begin(struct call *call)
 
 	if (cbor_end(&call->in) != OK)
 		return;
-	running = running_jobs(self);
+	running = pqueue_running(self);
 	if (running == 0 && staging_of(self, &id) == NULL) {
 		close_staging(self);
 		self->staging = staging_new(self, &id, bytes_of(NULL, 0));
@@ -314,7 +305,7 @@ static void part(struct call *call)
 static struct result judge_commit(const struct collection *self, const struct id *digest)
 {
 	const struct staging *staging = self->staging;
-	uint64_t running = running_jobs(self);
+	uint64_t running = pqueue_running(self);
 
 	if (!id_equal(digest, &staging->received.digest) || blob_size(staging->carry) > 0)
 		return (struct result){.outcome = OUTCOME_RANGE};
@@ -496,6 +487,7 @@ void staging_repack(void *self)
 	tree_repack(&collection->holds);
 	tree_repack(&collection->due);
 	tree_repack(&collection->by_due);
+	tree_repack(&collection->errors);
 }
 
 bool staging_defragment(void *self)
@@ -504,5 +496,5 @@ bool staging_defragment(void *self)
 
 	return tree_defragment(&collection->tree) || tree_defragment(&collection->order) ||
 		tree_defragment(&collection->holds) || tree_defragment(&collection->due) ||
-		tree_defragment(&collection->by_due);
+		tree_defragment(&collection->by_due) || tree_defragment(&collection->errors);
 }

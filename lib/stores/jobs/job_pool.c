@@ -5,16 +5,14 @@
  */
 #include "stores/jobs/job_pool.h"
 
-#include "core/base/backoff.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "stores/collections/change.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_workers.h"
 
 #define START_PAUSE 1000   /* msec without a claim after a command could not be started */
 #define YIELD_PAUSE 500    /* the same after a claim has yielded */
-
-static const struct backoff retry_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options)
 {
@@ -26,9 +24,11 @@ void job_pool_init(struct job_pool *pool, const struct job_pool_options *options
 
 void job_pool_fini(struct job_pool *pool)
 {
-	for (size_t i = 0; i < pool->options.slots; i++)
+	for (size_t i = 0; i < pool->options.slots; i++) {
 		for (unsigned part = 0; part < PARTS; part++)
 			buffer_fini(&pool->slot[i].part[part]);
+		buffer_fini(&pool->slot[i].error);
+	}
 	memory_free(pool->slot);
 }
 
@@ -112,8 +112,6 @@ static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, 
 	slot->holder = take.holder;
 	slot->version = 0;
 	lease_client_init(&slot->timing, true, now);
-	if (take.tries_max > 0)
-		lease_client_require_renewal(&slot->timing);
 	pool->may_have_jobs = false;
 	lease_claim(out, &take, pool->options.last_key);
 }
@@ -124,8 +122,10 @@ static void put_return(const struct job_slot *slot, struct buffer *out)
 
 	if (slot->verdict != JOB_FAILED)
 		lease_requeue(out, key, &slot->holder, 0, true);
-	else if (slot->status != LEASE_NO_STATUS)
-		lease_fail(out, key, &slot->holder, job_backoff(slot->attempt), (uint8_t)slot->status);
+	else if (slot->backoff > 0)
+		pqueue_fail_with(out, key, &slot->holder, &slot->failure);
+	else if (slot->failure.status >= 0)
+		lease_fail(out, key, &slot->holder, job_backoff(slot->attempt), (uint8_t)slot->failure.status);
 	else
 		lease_requeue(out, key, &slot->holder, job_backoff(slot->attempt), false);
 }
@@ -209,6 +209,18 @@ static void fail(struct job_pool *pool, enum error fault)
 	job_pool_drain(pool);
 }
 
+static void store_terms(const struct job_pool *pool, struct job_slot *slot, const struct result *result)
+{
+	struct pqueue_terms terms;
+
+	if (!pqueue_terms_read(result, &terms))
+		terms = (struct pqueue_terms){.attempts_max = pool->options.take.tries_max};
+	slot->attempts_max = terms.attempts_max;
+	slot->backoff = terms.backoff;
+	if (terms.attempts_max > 0)
+		lease_client_require_renewal(&slot->timing);   /* see lease_claim */
+}
+
 static bool store_job(const struct job_pool *pool, struct job_slot *slot, const struct result *result)
 {
 	if (result->outcome != OUTCOME_DONE || result->values != PARTS)
@@ -220,6 +232,7 @@ static bool store_job(const struct job_pool *pool, struct job_slot *slot, const 
 	}
 	slot->attempt = result->count & ~WORKER_SUSPECT;
 	slot->is_suspect = (result->count & WORKER_SUSPECT) != 0;
+	store_terms(pool, slot, result);
 	return true;
 }
 
@@ -242,6 +255,9 @@ static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const
 		fail(pool, ERROR_MALFORMED);
 	} else if (slot->version == 0) {
 		conclude(slot, JOB_UNDONE, JOB_RETURNING);   /* it has no fencing token, so it must be claimed again */
+	} else if (pool->options.rejects && slot->backoff == 0) {
+		conclude(slot, JOB_UNDONE, JOB_RETURNING);
+		fail(pool, ERROR_OLDER_MEMBER);
 	} else {
 		enter(slot, JOB_WAITING);
 	}
@@ -358,13 +374,22 @@ static void note_failure(struct job_pool *pool, msec now, const struct job_slot 
 		(void)breaker_fail(&pool->breaker, now, bytes_get_be64(job.byte));
 }
 
-void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status)
+static void store_failure(struct job_slot *slot, const struct work_failure *failure)
+{
+	slot->failure = slot->backoff > 0 ? *failure : WORK_FAILURE(failure->status);
+	buffer_assign(&slot->error, work_error_cut(slot->failure.error));
+	slot->failure.error = buffer_bytes(&slot->error);
+}
+
+void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how,
+	const struct work_failure *failure)
 {
 	bool counts = how == JOB_EXIT_TIMEOUT || (how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING);
 
 	ASSERT(slot->state == JOB_RUNNING);
-	slot->status = how == JOB_EXIT_TIMEOUT ? JOB_TIMEOUT_STATUS : status;
 	if (counts)
+		store_failure(slot, how == JOB_EXIT_TIMEOUT ? &WORK_FAILURE(JOB_TIMEOUT_STATUS) : failure);
+	if (counts && !slot->failure.is_rejected)   /* a worker that rejects a job is healthy */
 		note_failure(pool, now, slot);
 	else if (how == JOB_EXIT_SUCCESS)
 		breaker_succeed(&pool->breaker);
@@ -389,9 +414,17 @@ bool job_is_repeat(const struct job_slot *slot)
 	return slot->attempt > 1 || slot->is_suspect;
 }
 
+struct retry_decision job_decide(const struct job_slot *slot)
+{
+	const struct retry_policy terms = {slot->attempts_max, {slot->backoff, slot->backoff}};
+	const struct retry_policy policy = retry_policy_merge(terms, retry_policy_of_queues);
+
+	return retry_decide(&policy, slot->attempt, &slot->failure);
+}
+
 uint32_t job_backoff(uint64_t attempt)
 {
-	return (uint32_t)backoff_after(&retry_backoff, attempt);
+	return (uint32_t)retry_decide(&retry_policy_of_queues, attempt, &WORK_FAILURE(LEASE_NO_STATUS)).delay;
 }
 
 /* ---- stopping ---- */

@@ -17,6 +17,7 @@
 #define JOBS_JOB_POOL_H
 
 #include "core/base/breaker.h"
+#include "core/work/retry_policy.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_client.h"
@@ -52,7 +53,10 @@ struct job_slot {      /* the driver may read every field */
 	uint64_t attempt;            /* from 1 */
 	uint64_t version;            /* of the claim's answer, which is the fencing token; 0: the claim was not answered */
 	msec timeout_at;             /* from RUNNING on; MSEC_NEVER: the attempt has no limit */
-	int status;                  /* to report with JOB_FAILED; or LEASE_NO_STATUS */
+	uint32_t attempts_max;       /* from WAITING on: the limit in force; 0: none */
+	uint32_t backoff;            /* from WAITING on: the queue's msec after a failure; 0: it has only the commands of 0.7 */
+	struct work_failure failure; /* to report with JOB_FAILED; its text is in `error` */
+	struct buffer error;
 	enum job_verdict verdict;    /* from SWEEPING on */
 	enum outcome outcome;        /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
 	uint64_t answer_version;     /* of the store at the last answer */
@@ -70,6 +74,7 @@ struct job_pool_options {
 	msec idle;     /* the pool drains when the queue has had no job for it this long; 0: never */
 	struct lease_take take;      /* `holder` is a random seed; `host` is borrowed */
 	bool last_key;               /* see lease_claim */
+	bool rejects;                /* it must not run a job that it could not reject */
 };
 
 struct job_pool {      /* the driver may read every field */
@@ -84,7 +89,7 @@ struct job_pool {      /* the driver may read every field */
 	uint64_t claims, started;
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
 	msec aborted_at, give_up_at;
-	enum error fault; /* OK, or ERROR_MALFORMED: it drains because of an invalid answer */
+	enum error fault; /* why it drains: ERROR_MALFORMED for an invalid answer, ERROR_OLDER_MEMBER for options.rejects; or OK */
 };
 
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options);
@@ -126,12 +131,15 @@ enum job_exit {
 	JOB_EXIT_NO_READER, /* it failed after the reader of its output had exited; the pool drains */
 	JOB_EXIT_NOT_STARTED /* the pool pauses before its next claim */
 };
-/* status: the exit status of the command, from 0 to 255. */
-void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status);
+/* failure: borrowed, and read only with JOB_EXIT_FAILURE. A queue with the commands of 0.7 takes only its status. */
+void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how,
+	const struct work_failure *failure);
 /* In SWEEPING: the command's child processes have ended or, with JOB_DONE, were spared. */
 void job_pool_on_swept(struct job_slot *slot);
 bool job_is_repeat(const struct job_slot *slot); /* an earlier attempt has failed, or its worker has died */
-/* Returns the msec for which a job backs off after this attempt has failed. */
+/* With JOB_FAILED: returns what the queue will decide, unless its backoff was edited since the claim. */
+struct retry_decision job_decide(const struct job_slot *slot);
+/* Returns the msec that the commands of 0.7 name as the backoff after this attempt. */
 uint32_t job_backoff(uint64_t attempt);
 
 /* ---- stopping ---- */

@@ -112,7 +112,7 @@ static void run_slot(struct world *w, struct job_pool *pool, struct job_slot *sl
 
 		w->is_running[job] = false;
 		w->has_succeeded[job] |= how == JOB_EXIT_SUCCESS;
-		job_pool_on_exit(pool, w->now, slot, how, 1);
+		job_pool_on_exit(pool, w->now, slot, how, &WORK_FAILURE(1));
 	}
 	if (slot->state == JOB_SWEEPING)
 		job_pool_on_swept(slot);
@@ -255,7 +255,7 @@ static void a_draining_worker_gives_up_on_a_silent_queue(void **state)
 	assert_true(job_pool_start(pool, w.now, &pool->slot[0]));
 	job_pool_drain(pool);
 	assert_false(job_pool_is_over(pool, 100000));
-	job_pool_on_exit(pool, 100000, &pool->slot[0], JOB_EXIT_SUCCESS, 1);
+	job_pool_on_exit(pool, 100000, &pool->slot[0], JOB_EXIT_SUCCESS, NULL);
 	assert_false(job_pool_is_over(pool, 100000));
 	assert_true(job_pool_is_over(pool, 100000 + JOB_POOL_PATIENCE));
 	assert_int_equal(pool->slot[0].state, JOB_ACKNOWLEDGING);
@@ -275,7 +275,7 @@ static void an_abort_stops_the_command_and_its_failure_does_not_count(void **sta
 	job_pool_abort(pool, 100);
 	job_pool_abort(pool, 200);
 	assert_int_equal(job_pool_stop_at(pool, pool->slot), 100);
-	job_pool_on_exit(pool, 300, pool->slot, JOB_EXIT_FAILURE, 1);
+	job_pool_on_exit(pool, 300, pool->slot, JOB_EXIT_FAILURE, &WORK_FAILURE(1));
 	assert_int_equal(pool->slot->verdict, JOB_UNDONE);
 	world_close(&w);
 }
@@ -292,7 +292,7 @@ static void a_missing_lease_counts_as_ended_only_if_the_driver_repeated_the_requ
 		push(&w, 0);
 		exchange(&w, pool, pool->slot, false);
 		assert_true(job_pool_start(pool, w.now, pool->slot));
-		job_pool_on_exit(pool, w.now, pool->slot, variant < 2 ? JOB_EXIT_SUCCESS : JOB_EXIT_FAILURE, 1);
+		job_pool_on_exit(pool, w.now, pool->slot, variant < 2 ? JOB_EXIT_SUCCESS : JOB_EXIT_FAILURE, &WORK_FAILURE(1));
 		if (pool->slot->state == JOB_SWEEPING)
 			job_pool_on_swept(pool->slot);
 		for (int copy = 0; copy < 2; copy++) {
@@ -317,7 +317,7 @@ static void an_acknowledgement_that_is_repeated_late_is_uncertain(void **state)
 	push(&w, 0);
 	exchange(&w, pool, pool->slot, false);
 	assert_true(job_pool_start(pool, w.now, pool->slot));
-	job_pool_on_exit(pool, w.now, pool->slot, JOB_EXIT_SUCCESS, 0);
+	job_pool_on_exit(pool, w.now, pool->slot, JOB_EXIT_SUCCESS, NULL);
 	exchange(&w, pool, pool->slot, true);
 	w.now += LEASE_DURATION;
 	exchange(&w, pool, pool->slot, false);

@@ -1,0 +1,324 @@
+/*
+ * pqueue_control.c - see pqueue_control.h.
+ *
+ *      errors   key of a failed job  ->  its error text, which is not empty
+ *
+ * In a snapshot, these items follow those of pqueue_gated.c, unless the mode is QUEUE_UNGOVERNED:
+ *
+ *      [null, is on hold, null, finished]
+ *      [null, error, key, 0]                   for each error
+ */
+#include "stores/collections/pqueue_control.h"
+
+#include "consensus/state/store_settings.h"
+#include "stores/collections/lease.h"
+#include "stores/collections/pqueue_internal.h"
+
+#define BACKOFF_BITS 32 /* the revision of a claim's result has the limit above the backoff */
+#define PHASE_BITS 8 /* the count of a status has the time above the phase */
+
+/* ---- on the wire ---- */
+
+void pqueue_governed(struct buffer *out, const struct retry_policy *fallback, struct bytes command)
+{
+	command_head(out, JOB_GOVERNED, 4);
+	cbor_put_uint(out, fallback->attempts);
+	cbor_put_uint(out, (uint64_t)fallback->backoff.first);
+	cbor_put_uint(out, (uint64_t)fallback->backoff.last);
+	cbor_put_bytes(out, command);
+}
+
+bool pqueue_terms_read(const struct result *result, struct pqueue_terms *out)
+{
+	*out = (struct pqueue_terms){(uint32_t)(result->revision >> BACKOFF_BITS), (uint32_t)result->revision};
+	return out->backoff > 0 && out->backoff <= RETRY_DELAY_MAX;
+}
+
+/* [key, holder, status + 1, is rejected, delay + 1, error]; a 0 stands for no status and for the policy's delay. */
+void pqueue_fail_with(struct buffer *out, struct bytes key, const struct id *holder, const struct work_failure *failure)
+{
+	struct bytes error = work_error_cut(failure->error);
+	msec delay = failure->delay == MSEC_NEVER ? -1 : msec_min(msec_max(failure->delay, 0), RETRY_DELAY_MAX);
+
+	command_head(out, JOB_FAIL_WITH, 6);
+	cbor_put_bytes(out, key);
+	cbor_put_id(out, holder);
+	cbor_put_uint(out, failure->status < 0 ? 0 : (uint8_t)failure->status + 1U);
+	cbor_put_bool(out, failure->is_rejected);
+	cbor_put_uint(out, (uint64_t)(delay + 1));
+	cbor_put_bytes(out, key.size + error.size <= COLLECTION_ENTRY_MAX ? error : bytes_of(NULL, 0));
+}
+
+struct work_failure control_read_failure(struct cbor *in)
+{
+	struct work_failure failure = {.status = (int)cbor_uint_up_to(in, UINT8_MAX + 1) - 1};
+
+	failure.is_rejected = cbor_bool(in);
+	msec delay = (msec)cbor_uint_up_to(in, RETRY_DELAY_MAX + 1);
+
+	failure.delay = delay > 0 ? delay - 1 : MSEC_NEVER;
+	failure.error = cbor_bytes(in);
+	if (failure.error.size > WORK_ERROR_MAX)
+		cbor_fail(in);
+	return failure;
+}
+
+void pqueue_retry_now(struct buffer *out, struct bytes keys)
+{
+	command_with_bytes(out, JOB_RETRY_NOW, keys);
+}
+
+void pqueue_pause(struct buffer *out)
+{
+	command_head(out, JOB_PAUSE, 0);
+}
+
+void pqueue_resume(struct buffer *out)
+{
+	command_head(out, JOB_RESUME, 0);
+}
+
+void pqueue_get_pause(struct buffer *out)
+{
+	command_head(out, PQUEUE_PAUSE, 0);
+}
+
+void pqueue_get_status(struct buffer *out, struct bytes key)
+{
+	command_with_bytes(out, PQUEUE_STATUS, key);
+}
+
+bool pqueue_status_read(const struct result *result, struct pqueue_status *out)
+{
+	uint64_t phase = result->count & ((1U << PHASE_BITS) - 1);
+
+	if (phase >= PQUEUE_PHASES)
+		return false;
+	*out = (struct pqueue_status){(enum pqueue_phase)phase, (msec)(result->count >> PHASE_BITS)};
+	return true;
+}
+
+void pqueue_list_errors(struct buffer *out, const struct bytes *after)
+{
+	command_head(out, PQUEUE_ERRORS, 1);
+	command_optional(out, after != NULL, after != NULL ? *after : bytes_of(NULL, 0));
+}
+
+/* ---- the policy ---- */
+
+struct retry_policy control_own_policy(const struct collection *self)
+{
+	const struct store_settings *own = self->group.own_settings;
+	struct retry_policy policy = own ? store_settings_retry_policy(own) : (struct retry_policy){0};
+
+	if (policy.attempts == retry_policy_of_queues.attempts)
+		policy.attempts = 0;
+	if (backoff_range_equal(policy.backoff, retry_policy_of_queues.backoff))
+		policy.backoff = (struct backoff_range){0};
+	return policy;
+}
+
+struct retry_policy control_policy(const struct collection *self, struct retry_policy fallback)
+{
+	return retry_policy_merge(self->policy, retry_policy_merge(fallback, retry_policy_of_queues));
+}
+
+uint32_t control_limit(const struct retry_policy *policy, uint32_t requested)
+{
+	uint64_t limit = requested > 0 ? requested : policy->attempts;
+
+	return limit < PQUEUE_UNLIMITED ? (uint32_t)limit : 0;
+}
+
+uint64_t control_terms(const struct retry_policy *policy, const struct lease *lease)
+{
+	const struct retry_policy endless = {RETRY_UNLIMITED, policy->backoff};
+	msec backoff = retry_decide(&endless, lease->tries, &WORK_FAILURE(LEASE_NO_STATUS)).delay;
+
+	return (uint64_t)lease->tries_max << BACKOFF_BITS | (uint64_t)backoff;
+}
+
+void control_begin(struct collection *self)
+{
+	if (self->mode == QUEUE_UNGOVERNED)
+		self->mode = QUEUE_GOVERNED;
+}
+
+void control_governs(struct call *call)
+{
+	struct retry_policy policy = {.attempts = cbor_uint(&call->in)};
+	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes, .policy = &policy};
+
+	policy.backoff.first = (msec)cbor_uint_up_to(&call->in, RETRY_DELAY_MAX);
+	policy.backoff.last = (msec)cbor_uint_up_to(&call->in, RETRY_DELAY_MAX);
+	uint64_t op = command_open(&inner.in, cbor_bytes(&call->in));
+
+	if ((op != JOB_STAMP && op != JOB_GATED) || (policy.backoff.first > 0 && !backoff_range_is_valid(policy.backoff)))
+		cbor_fail(&call->in);
+	if (cbor_end(&call->in) != OK)
+		return;
+	policy = control_policy(call->self, policy);
+	command_of(call->self->kind, op)(&inner);
+	if (cbor_end(&inner.in) == OK)
+		control_begin(call->self);
+	else
+		cbor_fail(&call->in);
+}
+
+/* ---- the pause ---- */
+
+static bool set_mode(struct call *call, enum queue_mode mode)
+{
+	bool changes = (call->self->mode == QUEUE_ON_HOLD) != (mode == QUEUE_ON_HOLD);
+
+	if (cbor_end(&call->in) != OK)
+		return false;
+	call->self->mode = mode;
+	call_outcome(call, changes ? OUTCOME_DONE : OUTCOME_NOTHING, 0);
+	return changes;
+}
+
+void control_pauses(struct call *call)
+{
+	(void)set_mode(call, QUEUE_ON_HOLD);
+}
+
+void control_resumes(struct call *call)
+{
+	if (!set_mode(call, QUEUE_GOVERNED) || tree_count(&call->self->order) == 0)
+		return;
+	struct parts next = pqueue_parts(pqueue_at(call->self, 0));
+
+	call_changed(call, CHANGE_PUT, &next);
+}
+
+uint64_t control_available(const struct collection *self)
+{
+	return self->mode == QUEUE_ON_HOLD ? 0 : tree_count(&self->order);
+}
+
+void control_count_finished(struct collection *self)
+{
+	self->finished += self->mode != QUEUE_UNGOVERNED;
+}
+
+/* ---- errors ---- */
+
+void control_set_error(struct collection *self, struct bytes key, struct bytes error)
+{
+	if (error.size > 0)
+		tree_entry_drop(tree_put(&self->errors, key, error));
+	else if (self->errors.root != NULL)
+		tree_entry_drop(tree_remove(&self->errors, key));
+}
+
+struct bytes control_error(const struct collection *self, struct bytes key)
+{
+	const struct tree_entry *entry = tree_get(&self->errors, key);
+
+	return entry != NULL ? tree_entry_value(entry) : bytes_of(NULL, 0);
+}
+
+bool control_may_have_error(const struct collection *self, struct bytes key)
+{
+	struct lease lease;
+
+	return self->mode != QUEUE_UNGOVERNED && hold_find(self, key, &lease) && lease.state == LEASE_FAILED;
+}
+
+/* ---- queries ---- */
+
+void control_query_pause(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	if (cbor_end(in) == OK)
+		answer_outcome(answer, self->mode == QUEUE_ON_HOLD ? OUTCOME_DONE : OUTCOME_NOTHING, pqueue_running(self));
+}
+
+static enum pqueue_phase phase_of(const struct collection *self, struct bytes key)
+{
+	struct lease lease = {.state = LEASE_QUEUED};
+
+	(void)hold_find(self, key, &lease);
+	if (lease.state == LEASE_FAILED)
+		return PQUEUE_HAS_FAILED;
+	if (lease.state == LEASE_BACKOFF || expiry_has(self, key))
+		return PQUEUE_IS_DELAYED;
+	return lease.state == LEASE_ACTIVE ? PQUEUE_IS_RUNNING : PQUEUE_IS_READY;
+}
+
+void control_query_status(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	struct bytes key = cbor_bytes(in);
+	struct result result = {.outcome = OUTCOME_NOTHING};
+
+	if (cbor_end(in) != OK)
+		return;
+	const struct tree_entry *entry = tree_get(&self->tree, key);
+
+	if (entry != NULL)
+		result = pqueue_found(entry, expiry_wall(self, key) << PHASE_BITS | phase_of(self, key));
+	answer_put(answer, &result);
+}
+
+/* ---- snapshots ---- */
+
+uint64_t control_count_items(const struct collection *self)
+{
+	return self->mode == QUEUE_UNGOVERNED ? 0 : 1 + tree_count(&self->errors);
+}
+
+void control_put_item(const struct collection *self, uint64_t rank, struct buffer *item)
+{
+	if (rank == 0) {
+		cbor_put_bool(item, self->mode == QUEUE_ON_HOLD);
+		cbor_put_null(item);
+		cbor_put_uint(item, self->finished);
+		return;
+	}
+	const struct tree_entry *error = tree_at(&self->errors, rank - 1);
+
+	cbor_put_bytes(item, tree_entry_value(error));
+	cbor_put_bytes(item, tree_entry_key(error));
+	cbor_put_uint(item, 0);
+}
+
+static enum error add_error(struct collection *self, struct cbor *in)
+{
+	struct bytes error = cbor_bytes(in);
+	struct bytes key = cbor_bytes(in);
+
+	(void)cbor_uint_up_to(in, 0);
+	if (cbor_end(in) != OK || error.size == 0 || error.size > WORK_ERROR_MAX || !control_may_have_error(self, key) ||
+		tree_rank(&self->errors, key) < tree_count(&self->errors))
+		return ERROR_MALFORMED;
+	control_set_error(self, key, error);
+	return OK;
+}
+
+enum error control_add_item(struct collection *self, struct cbor *in)
+{
+	if (self->mode != QUEUE_UNGOVERNED)
+		return add_error(self, in);
+	bool is_on_hold = cbor_bool(in);
+
+	cbor_null(in);
+	uint64_t finished = cbor_uint_up_to(in, INT64_MAX);
+
+	if (cbor_end(in) != OK)
+		return ERROR_MALFORMED;
+	self->mode = is_on_hold ? QUEUE_ON_HOLD : QUEUE_GOVERNED;
+	self->finished = finished;
+	return OK;
+}
+
+struct id control_hash(const struct collection *self, struct id digest)
+{
+	if (self->mode == QUEUE_UNGOVERNED)
+		return digest;
+	const struct id errors = tree_digest(&self->errors);
+	uint8_t rest[1 + sizeof(uint64_t)] = {self->mode == QUEUE_ON_HOLD};
+
+	bytes_put_be64(rest + 1, self->finished);
+	digest = id_derive(&digest, bytes_of(errors.byte, ID_SIZE));
+	return id_derive(&digest, bytes_of(rest, sizeof rest));
+}

@@ -1,0 +1,70 @@
+/*
+ * pqueue_control.h - the retry policy of a pqueue, its pause, and the errors of its failed jobs. All need SKILL_V0_8.
+ *
+ * Workers send the same claim and the same plain failure to every version. After the upgrade, the member that accepts one wraps
+ * it in pqueue_governed, which changes it like this:
+ *
+ *      a claim     A tries_max of 0 stands for the queue's attempts, and PQUEUE_UNLIMITED for none. The result has the terms.
+ *      a failure   The queue ignores the worker's delay, and computes one. It is kept in `due`, as for a push with a delay.
+ *
+ * The pause, the errors and the count of finished jobs are in snapshots and in the hash, but not in backups. A restore keeps the
+ * pause and the count of its target.
+ */
+#ifndef COLLECTIONS_PQUEUE_CONTROL_H
+#define COLLECTIONS_PQUEUE_CONTROL_H
+
+#include "core/base/id.h"
+#include "core/work/retry_policy.h"
+#include "stores/collections/result.h"
+
+#define PQUEUE_UNLIMITED UINT32_MAX /* as lease_take.tries_max */
+
+/* ---- attempts ---- */
+
+/* Wraps a stamped claim or failure, and has its result. fallback: applies where the settings in the log are unset. */
+void pqueue_governed(struct buffer *out, const struct retry_policy *fallback, struct bytes command);
+
+/* What follows if the attempt of a claim fails. */
+struct pqueue_terms {
+	uint32_t attempts_max; /* 0: no limit */
+	uint32_t backoff; /* msec; positive */
+};
+
+/* Reads them from the result of lease_claim or lease_get_claimed. Returns false if the queue lacks the commands of this file. */
+bool pqueue_terms_read(const struct result *result, struct pqueue_terms *out);
+
+/* Like lease_fail, with a rejection, a delay or an error text. The text is cut, and is left out if the key leaves no room. */
+void pqueue_fail_with(struct buffer *out, struct bytes key, const struct id *holder, const struct work_failure *failure);
+/*
+ * Queues those of the jobs that wait for their next attempt, with their attempts, and leaves all others alone. keys: a sequence.
+ * count: jobs that were queued.
+ */
+void pqueue_retry_now(struct buffer *out, struct bytes keys);
+
+/* ---- the pause ---- */
+
+/*
+ * During a pause, claims and takes find no job. NOTHING: the queue was in that state already. To wake waiting workers, the end of
+ * a pause reports a ready job as put.
+ */
+void pqueue_pause(struct buffer *out);
+void pqueue_resume(struct buffer *out);
+/* A query. count: the leases of running jobs, including revoked ones. DONE: the queue is paused. NOTHING: it is not. */
+void pqueue_get_pause(struct buffer *out);
+
+/* ---- the state of jobs ---- */
+
+enum pqueue_phase { PQUEUE_IS_READY, PQUEUE_IS_RUNNING, PQUEUE_IS_DELAYED, PQUEUE_HAS_FAILED, PQUEUE_PHASES };
+
+struct pqueue_status {
+	enum pqueue_phase phase;
+	msec ready_at; /* of a delayed job, since 1970; 0: unknown */
+};
+
+/* A query like pqueue_get, whose result also has the status. */
+void pqueue_get_status(struct buffer *out, struct bytes key);
+bool pqueue_status_read(const struct result *result, struct pqueue_status *out); /* false: it is malformed */
+/* A query like lease_list_failures, with a seventh item: the error text of the last attempt, which may be empty. */
+void pqueue_list_errors(struct buffer *out, const struct bytes *after);
+
+#endif

@@ -18,6 +18,7 @@ uint64_t pace_allows(struct pace *pace, msec now)
 	uint64_t most = pace->rate.records * SAVED_FOR, span = (uint64_t)pace->rate.span;
 	msec past = now - pace->last;
 
+	pace->last = now;
 	if (pace->rate.records == 0)
 		return UINT64_MAX;
 	ASSERT(past >= 0);
@@ -28,7 +29,6 @@ uint64_t pace_allows(struct pace *pace, msec now)
 	pace->saved += (uint64_t)past * pace->rate.records;
 	if (pace->saved > most)
 		pace->saved = most;
-	pace->last = now;
 	return pace->saved / span;
 }
 

@@ -13,6 +13,8 @@
 #include "core/base/checksum.h"
 #include "core/base/minmax.h"
 
+#define FILTERED_PER_TURN MIB /* bytes */
+
 /* Returns how many of the next `max` records fit one message, and deducts them from *allowed, the rate limit's budget. */
 static uint64_t piece_length(const struct subscription *subscription, uint64_t max, uint64_t *allowed)
 {
@@ -237,11 +239,26 @@ static bool can_continue(const struct subscription *subscription)
 		!permit_is_pending(subscription);
 }
 
+/* Records that a filter drops do not fill the window, so a search would otherwise hold the thread until its end. */
 void producer_follow_up(struct subscription *subscription, struct outbox *out)
 {
+	size_t filtered = 0;
+
 	subscription->window = u64_min(subscription->window, leader_memory_window(subscription));
-	while (can_continue(subscription) && step(subscription, out))
+	while (can_continue(subscription)) {
+		size_t before = subscription->excerpt.rest.size;
+
+		if (filtered >= FILTERED_PER_TURN) {
+			stream_timer_set(subscription->producer->streams, &subscription->pace_timer,
+				subscription->pace.last + 1);
+			break;
+		}
+		if (!step(subscription, out))
+			break;
 		subscription_push(subscription, out);
+		if (subscription->criteria != NULL)
+			filtered += u64_less(before, subscription->excerpt.rest.size);
+	}
 	permit_release_unused(subscription);
 	leader_memory_drop_page(subscription->producer, &subscription->excerpt);
 }

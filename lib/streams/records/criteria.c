@@ -19,6 +19,7 @@
 struct criteria {
 	size_t count;
 	struct criterion criterion[CRITERIA_MAX];   /* sorted, without duplicates */
+	struct wildcard *wildcard[CRITERIA_MAX];    /* of each criterion of that kind */
 	size_t size;               /* of: */
 	uint8_t encoded[];
 };
@@ -102,12 +103,17 @@ enum error criteria_new(struct bytes encoded, struct criteria **out)
 		memory_free(criteria);
 		return ERROR_MALFORMED;
 	}
+	for (size_t i = 0; i < criteria->count; i++)
+		if (criteria->criterion[i].kind == CRITERION_WILDCARD)
+			criteria->wildcard[i] = wildcard_new(criteria->criterion[i].value);
 	*out = criteria;
 	return OK;
 }
 
 void criteria_free(struct criteria *criteria)
 {
+	for (size_t i = 0; i < criteria_count(criteria); i++)
+		wildcard_free(criteria->wildcard[i]);
 	memory_free(criteria);
 }
 
@@ -166,7 +172,7 @@ static bool is_in_order(const struct criterion *criterion, enum json_scalar type
 	return (order < 0) == (kind == CRITERION_LESS || kind == CRITERION_AT_MOST);
 }
 
-static bool matches_scalar(const struct criterion *criterion, struct bytes record)
+static bool matches_scalar(const struct criterion *criterion, const struct wildcard *wildcard, struct bytes record)
 {
 	struct json_field_values values = json_field_values(record, criterion->path);
 	struct buffer scratch = {0};
@@ -175,12 +181,12 @@ static bool matches_scalar(const struct criterion *criterion, struct bytes recor
 	bool is_match = false;
 
 	while (!is_match && (type = json_field_next(&values, &scratch, &text)) != JSON_SCALAR_NONE)
-		is_match = criterion->kind == CRITERION_WILDCARD ? wildcard_match(criterion->value, text) : is_in_order(criterion, type, text);
+		is_match = wildcard != NULL ? wildcard_match(wildcard, text) : is_in_order(criterion, type, text);
 	buffer_fini(&scratch);
 	return is_match;
 }
 
-static bool matches(const struct criterion *criterion, struct bytes record)
+static bool matches(const struct criterion *criterion, const struct wildcard *wildcard, struct bytes record)
 {
 	struct bytes content = criteria_skip_bom(record);
 
@@ -188,7 +194,7 @@ static bool matches(const struct criterion *criterion, struct bytes record)
 		return begins_with(record, criterion->value) || begins_with(content, criterion->value);
 	if (criterion->kind == CRITERION_FIELD || criterion->kind == CRITERION_NOT_EQUAL)
 		return json_field_equals(content, criterion->path, criterion->value) == (criterion->kind == CRITERION_FIELD);
-	return matches_scalar(criterion, content);
+	return matches_scalar(criterion, wildcard, content);
 }
 
 struct bytes criteria_bytes(const struct criteria *criteria)
@@ -262,7 +268,7 @@ bool criteria_match(const struct criteria *criteria, struct bytes record)
 		return true;
 	ASSERT(criteria->count > 0 && criteria->count <= CRITERIA_MAX);
 	for (size_t i = 0; i < criteria->count; i++)
-		if (!matches(&criteria->criterion[i], record))
+		if (!matches(&criteria->criterion[i], criteria->wildcard[i], record))
 			return false;
 	return true;
 }

@@ -1,9 +1,30 @@
-/* wildcard.c - see wildcard.h. */
+/*
+ * wildcard.c - see wildcard.h. It runs the pattern as a bit-parallel automaton (Shift-And).
+ *
+ * An element is a character, a set or a ?. State i means that the first i elements have matched, and a star keeps its state.
+ * A class is a range of characters that all match the same elements.
+ */
 #include "streams/records/wildcard.h"
 
+#include <string.h>
+
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "core/base/text.h"
 
 #define CHARACTER_SIZE_MAX 4
+#define ASCII 128
+#define WORDS_MAX (WILDCARD_SIZE_MAX / 64 + 1)
+#define CLASSES_MAX (2 * WILDCARD_SIZE_MAX + 1)
+
+struct wildcard {
+	size_t elements, words, classes;
+	uint64_t stars[WORDS_MAX]; /* the states that any character keeps */
+	struct bytes literal; /* the longest run of plain characters; a text without it needs no further look */
+	uint8_t class_of[ASCII];
+	uint32_t *first; /* character of each class, ascending */
+	uint64_t *matched; /* `words` for each class: the elements that it matches */
+};
 
 /* Returns the bytes of the next character as a big-endian number, which sorts like its code point. rest: not empty. */
 static uint32_t take_character(struct bytes *rest)
@@ -60,26 +81,128 @@ static bool take_element(struct bytes *pattern, uint32_t character)
 	return pattern->data[0] == '?' ? text_skip(pattern, "?") : take_escaped(pattern) == character;
 }
 
-/* After a mismatch, only the last star needs to take one more character. */
-bool wildcard_match(struct bytes pattern, struct bytes text)
-{
-	struct bytes retry_pattern = {0}, retry_text = {0};
+/* ---- compiling ---- */
 
-	while (text.size > 0) {
-		if (pattern.size > 0 && pattern.data[0] == '*') {
-			text_skip(&pattern, "*");
-			if (pattern.size == 0)
-				return true;
-			retry_pattern = pattern;
-			retry_text = text;
-		} else if (!take_element(&pattern, take_character(&text))) {
-			if (retry_text.size == 0)
-				return false;
-			take_character(&retry_text);
-			pattern = retry_pattern;
-			text = retry_text;
+/* Returns the last class that starts at or before the character. */
+static size_t find_class(const uint32_t *first, size_t classes, uint32_t character)
+{
+	size_t low = 0;
+
+	while (classes > 1) {
+		size_t half = classes / 2;
+
+		low += first[low + half] <= character ? half : 0;
+		classes -= half;
+	}
+	return low;
+}
+
+static size_t add_class(uint32_t first[CLASSES_MAX], size_t classes, uint32_t character)
+{
+	size_t at = find_class(first, classes, character) + 1;
+
+	if (first[at - 1] == character)
+		return classes;
+	memmove(first + at + 1, first + at, (classes - at) * sizeof *first);
+	first[at] = character;
+	return classes + 1;
+}
+
+/* An element can change its verdict only at a character of the pattern, or directly after one. */
+static void find_classes(struct wildcard *wildcard, struct bytes pattern)
+{
+	uint32_t first[CLASSES_MAX] = {0};
+	size_t classes = 1;
+
+	while (pattern.size > 0) {
+		uint32_t character = take_character(&pattern);
+
+		classes = add_class(first, add_class(first, classes, character), character + 1);
+	}
+	wildcard->classes = classes;
+	wildcard->first = memory_copy(first, classes * sizeof *first);
+	for (uint32_t character = 0; character < ASCII; character++)
+		wildcard->class_of[character] = (uint8_t)find_class(first, classes, character);
+}
+
+static void set_bit(uint64_t *words, size_t bit)
+{
+	words[bit / 64] |= UINT64_C(1) << bit % 64;
+}
+
+static void find_stars(struct wildcard *wildcard, struct bytes pattern)
+{
+	for (const uint8_t *run = pattern.data; pattern.size > 0;) {
+		bool is_plain = !text_has(bytes_of_text("*?[\\"), (char)pattern.data[0]);
+
+		if (text_skip(&pattern, "*")) {
+			set_bit(wildcard->stars, wildcard->elements);
+		} else {
+			(void)take_element(&pattern, 0);
+			wildcard->elements++;
+		}
+		if (!is_plain)
+			run = pattern.data;
+		else if ((size_t)(pattern.data - run) > wildcard->literal.size)
+			wildcard->literal = bytes_of(run, (size_t)(pattern.data - run));
+	}
+	wildcard->words = wildcard->elements / 64 + 1;
+}
+
+struct wildcard *wildcard_new(struct bytes pattern)
+{
+	struct wildcard *wildcard = memory_new(sizeof *wildcard);
+
+	ASSERT(pattern.size <= WILDCARD_SIZE_MAX);
+	find_stars(wildcard, pattern);
+	find_classes(wildcard, pattern);
+	wildcard->matched = memory_new(wildcard->classes * wildcard->words * sizeof *wildcard->matched);
+	for (size_t i = 0; i < wildcard->classes; i++) {
+		struct bytes rest = pattern;
+
+		for (size_t element = 0; element < wildcard->elements; element++) {
+			text_span(&rest, "*");
+			if (take_element(&rest, wildcard->first[i]))
+				set_bit(wildcard->matched + i * wildcard->words, element);
 		}
 	}
-	text_span(&pattern, "*");
-	return pattern.size == 0;
+	return wildcard;
+}
+
+void wildcard_free(struct wildcard *wildcard)
+{
+	if (!wildcard)
+		return;
+	memory_free(wildcard->first);
+	memory_free(wildcard->matched);
+	memory_free(wildcard);
+}
+
+/* ---- matching ---- */
+
+bool wildcard_match(const struct wildcard *wildcard, struct bytes text)
+{
+	const struct bytes literal = wildcard->literal;
+	const uint64_t final = UINT64_C(1) << wildcard->elements % 64;
+	const size_t last = wildcard->words - 1;
+	uint64_t state[WORDS_MAX] = {1}, alive = 1;
+
+	if (literal.size > 0 && (text.size < literal.size || !memmem(text.data, text.size, literal.data, literal.size)))
+		return false;
+	while (text.size > 0 && alive != 0 && !(state[last] & wildcard->stars[last] & final)) {
+		uint32_t character = take_character(&text);
+		size_t range = character < ASCII ? wildcard->class_of[character]
+						 : find_class(wildcard->first, wildcard->classes, character);
+		const uint64_t *matched = wildcard->matched + range * wildcard->words;
+		uint64_t carry = alive = 0;
+
+		for (size_t i = 0; i <= last; i++) {
+			uint64_t advanced = state[i] & matched[i];
+
+			state[i] = advanced << 1 | carry | (state[i] & wildcard->stars[i]);
+			carry = advanced >> 63;
+			alive |= state[i];
+		}
+	}
+	return (state[last] & final) != 0;
 }

@@ -12,8 +12,12 @@
 
 #include "core/base/bytes.h"
 
-#define WILDCARD_SIZE_MAX 256 /* bytes of a pattern in a filter; the worst-case time is the product of both sizes */
+#define WILDCARD_SIZE_MAX 256 /* bytes of a pattern */
 
-bool wildcard_match(struct bytes pattern, struct bytes text);
+struct wildcard;
+
+struct wildcard *wildcard_new(struct bytes pattern); /* borrowed until wildcard_free; at most WILDCARD_SIZE_MAX bytes */
+void wildcard_free(struct wildcard *wildcard); /* accepts NULL */
+bool wildcard_match(const struct wildcard *wildcard, struct bytes text); /* the time is linear in the text, for any pattern */
 
 #endif

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <time.h>
 
-#include "client/backup/backup_stream.h"
+#include "client/backup/backup_settings.h"
 #include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/stdio/listing.h"
 #include "cmd/mosaik-backup/input.h"
@@ -50,7 +50,7 @@ static void print_store(struct listing *listing, const struct backup_store *stor
 	id_format_short(&store->id, id);
 	listing_text(listing, STORE_ID, bytes_of_text(id));
 	if (store->shape.kind == BACKUP_STREAM) {
-		retention_text_format(backup_stream_retention(store->content), keep);
+		retention_text_format(backup_settings_founding(store).keep, keep);
 		listing_text(listing, KEEP, bytes_of_text(keep));
 	}
 	listing_end_row(listing);

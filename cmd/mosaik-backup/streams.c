@@ -3,8 +3,10 @@
 
 #include <inttypes.h>
 
+#include "cmd/shared/client/remote_settings.h"
 #include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/options/exit.h"
+#include "core/base/minmax.h"
 #include "core/wire/level.h"
 #include "core/wire/advice.h"
 
@@ -159,6 +161,10 @@ static int inspect_target(const struct common *common, struct remote *remote, st
 		return status_before_upload(remote, reply.reason);
 	if (stream_info_decode(reply.result, info) != OK)
 		return remote_malformed();
+	struct store_info whole;
+
+	if (remote_settings_query(remote, QUERY_STRONG, &whole) == OK)
+		info->retention = whole.settings.keep;
 	unsigned level = level_needed(stream_state_items_needs(plan->stream.items) | SKILL_V0_6);
 
 	return remote_member_has(remote, level_closed_bit(level)) ? report_closed() : EXIT_YES;
@@ -199,6 +205,11 @@ int streams_plan(const struct backup_settings *settings, const struct backup_sto
 	int status = EXIT_YES;
 
 	ASSERT(error == OK);
+	(void)state.ops->configure(state.self,
+		&(struct store_settings){SETTING_BIT(SETTING_KEEP),
+			.keep = {UINT64_MAX, MSEC_NEVER, .deletes_finished = true}});
+	uint64_t finished = u64_less(stream_state_floor(&state), plan->stream.records.first);
+
 	state.ops->free(state.self);
 	struct remote *remote = store_open(settings, target, &link, &status);
 
@@ -210,6 +221,8 @@ int streams_plan(const struct backup_settings *settings, const struct backup_sto
 	if (status != EXIT_YES)
 		return status;
 	plan->forecast = backup_stream_forecast(&plan->stream, info.retention, wall);
+	if (info.retention.deletes_finished)
+		plan->forecast.deleted = u64_max(plan->forecast.deleted, finished);
 	return EXIT_YES;
 }
 

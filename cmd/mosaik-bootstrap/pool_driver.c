@@ -35,6 +35,7 @@ static void warn_of_other_options(const struct pool_service *pool, const struct 
 
 	own.keep_bytes = adopted->keep_bytes;
 	own.keep_age = adopted->keep_age;
+	own.deletes_finished = adopted->deletes_finished;
 	const char *option = pool_spec_difference(&own, adopted);
 
 	if (option)

@@ -120,9 +120,7 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 	line.argv = words->argv ? copy_words(words->argv) : NULL;
 	line.snapshot_every = words->snapshot_every;
 	if (line.family == FAMILY_STREAM) {
-		const struct stream_retention retention = retention_text_parse_line(&words->keep, &line.has_ambiguous_keep);
-
-		line.settings.keep = (struct store_retention){retention.bytes, retention.age};
+		line.settings.keep = retention_text_parse_line(&words->keep, &line.has_ambiguous_keep);
 	} else if (words->keep.count > 0) {
 		line.keep = log_retention_parse(words->keep.text[words->keep.count - 1]);
 	}

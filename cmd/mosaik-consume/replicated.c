@@ -64,6 +64,12 @@ static void on_lost(struct consume *consume, struct consume_source *source, cons
 		consume_finish(consume, EXIT_REFUSED);
 	} else if (fact->reason == ERROR_NOT_ALLOWED && consume->settings.reply) {
 		refuse_option(consume, source, "is replicated, so it accepts no replies (--reply)");
+	} else if (fact->reason == ERROR_GROUP_NOT_FOUND && consume->settings.as != NULL) {
+		report("no-group", NULL,
+			"stream '%s' has no consumer group '%s', and with --keep unfinished a member creates none; run %s",
+			source->name, consume->settings.as,
+			ADVICE("mosaik stream create-group %s %s", source->name, consume->settings.as));
+		consume_finish(consume, EXIT_DATA);
 	} else if (fact->reason != ERROR_STREAM_NOT_FOUND && fact->reason != ERROR_TOO_SLOW) { /* these mean: not the leader */
 		(void)refusals_hear(&consume->refusals, fact);
 	}

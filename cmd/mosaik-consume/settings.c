@@ -10,9 +10,9 @@
 #include "cmd/shared/lease/persistent_command.h"
 #include "io/locate/tunnel.h"
 #include "io/os/host.h"
-#include "streams/records/criterion_text.h"
 
 #include "cmd/mosaik-consume/worker.h"
+#include "cmd/shared/consumers/group_options.h"
 
 #define PARALLEL_MAX 256
 #define PREFETCH_MAX 4096
@@ -85,8 +85,6 @@ static void check_mode(const struct consume_settings *settings)
 		usage_error("%s cannot be used with --reply, because a failed request would block later ones", order);
 	if (settings->ordered && (settings->order_by || settings->parallel > 1))
 		usage_error("--ordered runs one record at a time, so it cannot be used with --order-by or -P");
-	if (settings->order_by && (!*settings->order_by || strlen(settings->order_by) > GROUP_FIELD_MAX))
-		usage_error("--order-by: FIELD must have 1 to %d bytes", GROUP_FIELD_MAX);
 }
 
 static void check_command(const struct consume_settings *settings)
@@ -227,11 +225,9 @@ void settings_read(struct consume_settings *settings)
 		settings->to_text = "end";
 		settings->peek = true;
 	}
-	settings->mode.order = settings->order_by ? ORDER_BY_KEY : settings->ordered ? ORDER_TOTAL : ORDER_NONE;
+	settings->mode = group_options_order(settings->ordered, settings->order_by);
 	/* The largest limit serves as inf. With the backoff, it lasts for 8,000 years. */
 	settings->mode.retry.attempts = settings->attempts;
-	if (settings->order_by)
-		memcpy(settings->mode.field, settings->order_by, strlen(settings->order_by));
 	settings->wall = host_wall();
 	if (settings->from_text && settings->from_text[0] != '@' && strchr(settings->from_text, '@'))
 		read_cursor(settings);
@@ -295,32 +291,9 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	return options;
 }
 
-static struct criterion where_of(const char *text)
-{
-	struct criterion criterion;
-	const char *flaw = criterion_parse(bytes_of_text(text), &criterion);
-
-	if (flaw)
-		usage_error("--where: '%s' %s", text, flaw);
-	return criterion;
-}
-
 void settings_criteria(const struct consume_settings *settings, struct buffer *out)
 {
-	struct criterion criterion[CRITERIA_MAX];
-	char mistake[CRITERION_MISTAKE_SIZE];
-	size_t count = 0;
-
-	if (settings->where.count + (settings->prefix != NULL) > CRITERIA_MAX)
-		usage_error("--prefix and --where: at most %d conditions are allowed", CRITERIA_MAX);
-	if (settings->prefix)
-		criterion[count++] = (struct criterion){.kind = CRITERION_PREFIX, .value = bytes_of_text(settings->prefix)};
-	for (size_t i = 0; i < settings->where.count; i++)
-		criterion[count++] = where_of(settings->where.text[i]);
-	if (count > 0 && criteria_encode(criterion, count, out) != OK)
-		usage_error("--prefix and --where: the conditions are longer than %d bytes", CRITERIA_SIZE_MAX);
-	if (criterion_find_mistake(criterion, count, mistake))
-		usage_error("--where: %s", mistake);
+	group_options_criteria(settings->prefix, &settings->where, out);
 }
 
 const struct consume_settings settings_defaults = {

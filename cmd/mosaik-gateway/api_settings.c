@@ -87,7 +87,7 @@ static bool read_setting(const char *kind, enum setting setting, struct bytes js
 static bool add_keep_bytes(uint64_t bytes, struct store_settings *settings, struct api_error *error)
 {
 	if (!store_settings_has(settings, SETTING_KEEP))
-		settings->keep = (struct store_retention){UINT64_MAX, MSEC_NEVER};
+		settings->keep = STREAM_KEEP_ALL;
 	if (settings->keep.bytes != UINT64_MAX)
 		return api_fail(error, 400, "operand", "'keep' and 'keep_bytes' both give a size");
 	settings->keep.bytes = bytes;

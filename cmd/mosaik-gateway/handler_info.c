@@ -105,5 +105,5 @@ void handler_info_continue(struct task *task, const struct stream_info *stream)
 	task_hand_over(task, &handler_info);
 	*(struct info_task *)task->state = (struct info_task){
 		.offset = {[FIRST] = stream->first, [NEXT] = stream->next, [RUN] = run->number, [RUN_FIRST] = run->first},
-		.info.settings = {SETTING_BIT(SETTING_KEEP), .keep = {stream->retention.bytes, stream->retention.age}}};
+		.info.settings = {SETTING_BIT(SETTING_KEEP), .keep = stream->retention}};
 }

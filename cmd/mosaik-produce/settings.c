@@ -151,6 +151,8 @@ static void read_keep(struct produce_settings *settings)
 	struct stream_retention retention = retention_text_parse(&(struct texts){&copy, 1});
 
 	memory_free(copy);
+	if (retention.deletes_finished)
+		usage_error("--keep unfinished is a setting of a replicated stream; a spool (--data without --keep) does the same");
 	settings->keep = retention.bytes;
 	settings->keep_for = retention.age;
 	if (settings->keep == UINT64_MAX && !settings->data)

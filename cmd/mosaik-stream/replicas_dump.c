@@ -8,6 +8,7 @@
 #include "cmd/mosaik-stream/replicas.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/printed.h"
+#include "core/base/text.h"
 #include "disk/journal/journal_walk.h"
 #include "streams/records/records.h"
 #include "streams/replica/stream_batch.h"
@@ -66,8 +67,11 @@ static void print_batch(void *self, const struct journal_head *head, struct byte
 int replicas_dump(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;
-	struct archive_dump dump = {settings->common.framing, settings->from,
-		.next = settings->from > 0 ? settings->from : UINT64_MAX};
+	uint64_t from = 0;
+
+	if (settings->from && !text_number(bytes_of_text(settings->from), UINT64_MAX, &from))
+		usage_error("--from: '%s' is not an offset", settings->from);
+	struct archive_dump dump = {settings->common.framing, from, .next = from > 0 ? from : UINT64_MAX};
 
 	if (!settings->archive)
 		usage_error("dump needs --archive DIR; mosaik-consume reads a running stream");

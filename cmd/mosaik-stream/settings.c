@@ -33,16 +33,21 @@ static const struct option_row rows[] = {
 	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},
 	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, "read this history during a split brain"},
 	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "DIR", NULL, "read the archive DIR"},
-	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "N", NULL, "start at offset N"},
+	{0, "from", OPTION_TEXT, FIELD(from, const char *), "WHERE", NULL, "start at this position; dump takes only an offset"},
+	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", NULL, "select records that start with TEXT"},
+	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL,
+		"select JSON records, as mosaik-consume does"},
+	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "keep order by FIELD"},
+	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "run all records in order"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
-	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing stream with other limits"},
+	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing one with other limits"},
 	{.name = NULL},
 };
 
 static const struct stream_row subcommands[] = {
 	{{"create", "STREAM", "create a stream in the pool", .options = "@create retry if-absent"}, replicas_create, 1, 1},
-	{{"edit", "STREAM", "change settings while the stream runs", .options = "@edit retry id",
+	{{"edit", "STREAM", "change settings while the stream runs", .options = "@edit retry force id",
 		 .page = "Change the settings that the options name. 'none' removes a limit or a tag.\n"
 			 "Records beyond a new retention are deleted, even if they are unread."},
 		verbs_edit, 1, 1},
@@ -60,6 +65,11 @@ static const struct stream_row subcommands[] = {
 		 .page = "Move GROUP to WHERE, which is begin, end, end-N, an offset, an age (-- -2h)\n"
 			 "or a time (2026-01-31T12:00:00+01:00, @SECONDS)."},
 		verbs_rewind, 3, 3},
+	{{"create-group", "STREAM GROUP", "create a consumer group",
+		 .options = "from prefix where order-by ordered attempts backoff if-absent id",
+		 .page = "Create GROUP at the oldest record, or at --from: begin, end, end-N, an offset,\n"
+			 "an age (-2h) or a time. An existing group keeps its offset."},
+		verbs_create_group, 2, 2},
 	{{"delete-group", "STREAM GROUP", "delete a consumer group", .options = "id"}, verbs_delete_group, 2, 2},
 	{{"mark", "STREAM NAME", "print the highest number of a publisher", .options = "id",
 		 .page = "Print the highest number of the publisher NAME. -j prints it as mark, and\n"
@@ -68,10 +78,10 @@ static const struct stream_row subcommands[] = {
 	{{"marks", "STREAM", "list the named publishers", .options = "local columns id"}, verbs_marks, 1, 1},
 	{{"reset-mark", "STREAM NAME [N]", "delete a publisher's mark, or set it to N", .options = "id"}, verbs_reset_mark, 2,
 		3},
-	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id",
-		 .page = "Replace the retention with a size (100G), an age (7d), one of each, or all.\n"
-			 "Records beyond it are deleted, even if they are unread."},
-		verbs_keep, 2, 3},
+	{{"keep", "STREAM LIMIT...", "replace the retention", .options = "force id",
+		 .page = "Replace the retention with all, or with any of a size (100G), an age (7d) and\n"
+			 "unfinished. Records beyond a size or an age are deleted, even if unread."},
+		verbs_keep, 2, 4},
 	{{"trim", "STREAM WHERE", "delete the records before WHERE", .options = "id",
 		 .page = "Delete the records before WHERE, which is an offset, an age (-- -7d) or a\n"
 			 "time (2026-01-31T12:00:00+01:00, @SECONDS). end-N keeps the last N records."},

@@ -8,10 +8,11 @@
 
 struct stream_settings {
 	struct common common;
-	const char *data, *id, *history, *new_key, *discard, *archive;
-	uint64_t expect, from;
+	const char *data, *id, *history, *new_key, *discard, *archive, *from, *prefix, *order_by;
+	struct texts where;
+	uint64_t expect;
 	struct vote_settings vote;
-	bool force, if_absent, from_survivors, local, follow;
+	bool force, if_absent, from_survivors, local, follow, ordered;
 };
 
 /* One subcommand on one stream. */

@@ -74,10 +74,17 @@ bool verbs_propose(struct stream_client *client, const struct stream_command *pr
 	return is_answered && verbs_check(client, stream_result_decode(fact.bytes, out));
 }
 
+bool verbs_read_info(struct stream_client *client)
+{
+	struct bytes answer;
+
+	return verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_INFO}, &answer) &&
+		verbs_check(client, stream_info_decode(answer, &client->info));
+}
+
 bool verbs_connect(struct stream_client *client, const struct stream_invocation *invocation, enum access_verb permission)
 {
 	const struct stream_settings *settings = invocation->settings;
-	struct bytes answer;
 
 	*client = (struct stream_client){.invocation = invocation};
 	client->remote = remote_find(&(struct remote_wanted){.common = &settings->common,
@@ -87,8 +94,7 @@ bool verbs_connect(struct stream_client *client, const struct stream_invocation 
 		.target = settings->local ? TARGET_SEED : TARGET_ANY,
 		.permission = permission,
 		.is_brief = true});
-	while (verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_INFO}, &answer) &&
-		verbs_check(client, stream_info_decode(answer, &client->info))) {
+	while (verbs_read_info(client)) {
 		if (client->info.runs > 0)
 			return true;
 		(void)pause_briefly(client);
@@ -138,10 +144,9 @@ int verbs_close(struct stream_client *client, struct listing *listing)
 }
 
 /* A replica of 0.7 reports only the retention. */
-static bool read_settings(struct stream_client *client, struct store_settings *out)
+bool verbs_read_settings(struct stream_client *client, struct store_settings *out)
 {
-	const struct stream_retention retention = client->info.retention;
-	struct store_info info = {.settings = {SETTING_BIT(SETTING_KEEP), .keep = {retention.bytes, retention.age}}};
+	struct store_info info = {.settings = {SETTING_BIT(SETTING_KEEP), .keep = client->info.retention}};
 
 	if (remote_member_has(client->remote, SKILL_V0_8))
 		client->status = store_edit_read(client->remote,
@@ -170,7 +175,7 @@ int verbs_info(const struct stream_invocation *invocation)
 	struct client_fact answer;
 	uint64_t replicas = 0;
 
-	if (!verbs_connect(&client, invocation, ACCESS_READ) || !read_settings(&client, &settings) ||
+	if (!verbs_connect(&client, invocation, ACCESS_READ) || !verbs_read_settings(&client, &settings) ||
 		!ask(&client, (struct client_request){.kind = REQUEST_STATUS}, &answer) ||
 		!verbs_check(&client, client_status_decode(answer.bytes, &status)))
 		return verbs_close(&client, listing);
@@ -218,6 +223,31 @@ static bool warn_of_retention(struct stream_client *client, struct stream_retent
 	return verbs_warn_unfinished(client, u64_min(first, client->info.next));
 }
 
+/* A group that started late or was moved forward has "finished" records that it never got, so their deletion needs --force. */
+static bool spares_finished(struct stream_client *client, struct stream_retention retention)
+{
+	struct stream_checkpoint group = {.version = 0};
+	uint64_t floor = client->info.next;
+	struct store_settings present;
+	struct bytes answer;
+
+	if (!retention.deletes_finished || client->invocation->settings->force || !verbs_read_settings(client, &present) ||
+		present.keep.deletes_finished)
+		return client->status == EXIT_YES;
+	while (verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_NEXT_GROUP, .id = group.name}, &answer) &&
+		answer.size > 0 && verbs_check(client, stream_checkpoint_decode(answer, &group)))
+		floor = u64_min(floor, stream_state_floor_of(group.bytes, client->info.first));
+	if (client->status == EXIT_YES && group.version != 0 && floor > client->info.first) {
+		report("not-empty", NULL,
+			"--keep unfinished would delete the %" PRIu64 " records of stream '%s' before offset %" PRIu64
+			", which its consumer groups have finished or skipped; first create every group that needs them, "
+			"or add --force",
+			floor - client->info.first, client->invocation->name, floor);
+		client->status = EXIT_DATA;
+	}
+	return client->status == EXIT_YES;
+}
+
 /* A new retention first warns of the records that it deletes. */
 static int edit(const struct stream_invocation *invocation, const struct repair *repair)
 {
@@ -228,8 +258,8 @@ static int edit(const struct stream_invocation *invocation, const struct repair 
 		return store_edit(*repair);
 	if (verbs_connect(&client, invocation, ACCESS_SERVE) && client.info.intake == STREAM_IS_RESTORING)
 		verbs_report_rejected(&client);
-	if (client.status != EXIT_YES ||
-		!warn_of_retention(&client, (struct stream_retention){settings->keep.bytes, settings->keep.age}))
+	if (client.status != EXIT_YES || !spares_finished(&client, settings->keep) ||
+		!warn_of_retention(&client, settings->keep))
 		return verbs_close(&client, NULL);
 	if (!(settings->named & store_settings_with(SETTING_IS_PLACED))) {
 		client.status = remote_settings_edit(client.remote, settings);

@@ -19,6 +19,7 @@ int verbs_failed(const struct stream_invocation *invocation);
 int verbs_rewind(const struct stream_invocation *invocation);
 int verbs_retry(const struct stream_invocation *invocation);
 int verbs_dismiss(const struct stream_invocation *invocation);
+int verbs_create_group(const struct stream_invocation *invocation);
 int verbs_delete_group(const struct stream_invocation *invocation);
 int verbs_mark(const struct stream_invocation *invocation);
 int verbs_marks(const struct stream_invocation *invocation);
@@ -28,11 +29,13 @@ int verbs_reset_mark(const struct stream_invocation *invocation);
 struct stream_client {
 	const struct stream_invocation *invocation;
 	struct remote *remote;
-	struct stream_info info; /* as of verbs_connect */
+	struct stream_info info; /* as of verbs_connect or verbs_read_info */
 	int status;
 };
 
 bool verbs_connect(struct stream_client *client, const struct stream_invocation *invocation, enum access_verb permission);
+bool verbs_read_info(struct stream_client *client);
+bool verbs_read_settings(struct stream_client *client, struct store_settings *out);
 bool verbs_query(struct stream_client *client, struct stream_query query,
 	struct bytes *answer); /* borrowed until the next call */
 bool verbs_propose(struct stream_client *client, const struct stream_command *proposal, struct stream_result *out);

@@ -171,6 +171,12 @@ void delivery_set_retry(struct stream_delivery *delivery, struct retry_policy po
 		leader_set_retry(delivery->producer, retry_policy_merge(policy, delivery->options.retry));
 }
 
+void delivery_require_groups(struct stream_delivery *delivery, msec now, bool is_required)
+{
+	if (delivery->producer != NULL)
+		leader_require_groups(delivery->producer, now, is_required, outbox_of(delivery));
+}
+
 void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills)
 {
 	if (delivery->producer != NULL)

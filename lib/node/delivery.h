@@ -53,6 +53,7 @@ void delivery_on_group(struct stream_delivery *delivery, msec now, const struct 
 void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size); /* bytes, above 0; from the next batch on */
 /* From the settings; its unset parts come from options.retry. Call it in every turn, before delivery_turn. */
 void delivery_set_retry(struct stream_delivery *delivery, struct retry_policy policy);
+void delivery_require_groups(struct stream_delivery *delivery, msec now, bool is_required); /* see leader.h */
 void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills); /* see leader_set_capabilities */
 
 void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_span forms); /* see leader_set_forms */

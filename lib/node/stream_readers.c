@@ -200,6 +200,8 @@ static void take_events(struct stream_readers *readers, msec now)
 	/* A new producer starts at the end, and reads the batch from the replica if a consumer needs it. */
 	if (!has_all_batches && readers->term != 0)
 		lead(readers, now, readers->term);
+	delivery_require_groups(readers->delivery, now,
+		stream_state_summary(group_state(readers->group))->retention.deletes_finished);
 	delivery_set_capabilities(readers->delivery, readers->term != 0 ? group_capabilities(readers->group) : 0);
 }
 

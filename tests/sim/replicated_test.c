@@ -414,7 +414,7 @@ static void use_wrong_date(struct stream_world *world)
 
 static void start_with_age(struct stream_world *world, msec age)
 {
-	world->retention = (struct stream_retention){UINT64_MAX, age};
+	world->retention = (struct stream_retention){UINT64_MAX, age, false};
 	for (size_t i = 0; i < world->hosts; i++)
 		world->host[i].retention = world->retention;
 	settle(world, NULL);
@@ -535,7 +535,7 @@ static void draw_world(struct stream_world *world)
 	for (size_t i = 0; i < world->hosts; i++) {
 		world->host[i].world = world;
 		world->host[i].id.byte[0] = (uint8_t)(i + 1);
-		world->host[i].retention = i == MISCONFIGURED ? (struct stream_retention){1, 1} : world->retention;
+		world->host[i].retention = i == MISCONFIGURED ? (struct stream_retention){1, 1, false} : world->retention;
 	}
 }
 

@@ -407,7 +407,7 @@ static void found(struct settings_world *world)
 		&command);
 	(void)propose(world, cluster_leader(cluster), &command);
 	run(world, 100);
-	world->version[1].edited.keep = (struct store_retention){UINT64_MAX, MSEC_NEVER};
+	world->version[1].edited.keep = STREAM_KEEP_ALL;
 	world->version[1].edited.named = SETTING_BIT(SETTING_KEEP);
 }
 

@@ -167,6 +167,19 @@ void stream_cluster_step_disks(struct stream_cluster *stream)
 			stream_sim_disk_step(&stream->disks.host[place]);
 }
 
+bool stream_cluster_take_due(struct stream_cluster *stream, size_t place)
+{
+	struct stream_host *host = &stream->disks.host[place];
+	bool had_input = host->has_input;
+
+	if (!host->replica)
+		return false;
+	host->has_input = false;
+	return had_input ||
+		msec_min(stream_replica_deadline(host->replica), delivery_due(stream->readers[place].delivery)) <=
+		stream->cluster.sim->now;
+}
+
 bool stream_cluster_find_leader(const struct stream_cluster *stream, size_t *place)
 {
 	const struct log_cluster *cluster = &stream->cluster;

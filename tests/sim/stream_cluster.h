@@ -31,6 +31,7 @@ const char *stream_cluster_close(struct stream_cluster *stream);
 void stream_cluster_on_fact(struct stream_cluster *stream, size_t place, struct node_fact *fact);
 void stream_cluster_turn(struct stream_cluster *stream, size_t place);
 void stream_cluster_step_disks(struct stream_cluster *stream); /* completes reads and writes, and sets has_input */
+bool stream_cluster_take_due(struct stream_cluster *stream, size_t place); /* whether it needs a turn; clears has_input */
 
 bool stream_cluster_find_leader(const struct stream_cluster *stream, size_t *place); /* false: none, or it is paused */
 /* Moves the leadership, while the nodes at these two places receive only from each other. */

@@ -95,6 +95,14 @@ static void report_stranded(struct stream_faults *faults, msec now, bool is_stra
 	}
 }
 
+/* The members' versions are unknown for a moment after a start, so the fault is not logged. */
+static void report_upgrade(const struct stream_faults *faults, bool is_awaited)
+{
+	if (is_awaited != faults->status.awaits_upgrade)
+		participant_faults_set(faults->participant, "keep",
+			is_awaited ? "cannot start with --keep unfinished until 'mosaik node end-upgrade'" : NULL);
+}
+
 static void raise_full(const struct stream_faults *faults)
 {
 	const struct store_info info = group_settings_info(faults->participant->group);
@@ -141,21 +149,15 @@ static void report_held_spools(struct stream_faults *faults, msec now, enum stre
 	}
 }
 
-static bool is_same(struct stream_retention a, struct stream_retention b)
-{
-	return a.bytes == b.bytes && a.age == b.age;
-}
-
 static void report_retention(struct stream_faults *faults)
 {
 	struct stream_retention retention = stream_state_summary(group_state(faults->participant->group))->retention;
 	char in_force[RETENTION_TEXT_SIZE], configured[RETENTION_TEXT_SIZE], command[ADVICE_SIZE];
-	const struct store_settings edit = {SETTING_BIT(SETTING_KEEP),
-		.keep = {faults->configured.bytes, faults->configured.age}};
+	const struct store_settings edit = {SETTING_BIT(SETTING_KEEP), .keep = faults->configured};
 
 	/* A placed stream has no option that could be corrected. */
-	if (participant_generation(faults->participant) == 0 && !is_same(retention, faults->in_force) &&
-		!is_same(retention, faults->configured)) {
+	if (participant_generation(faults->participant) == 0 && !stream_retention_equal(retention, faults->in_force) &&
+		!stream_retention_equal(retention, faults->configured)) {
 		const struct participant *participant = faults->participant;
 		const struct edited_store store = {STREAM_KIND, participant->options.name, &participant->id,
 			participant->options.key_path};
@@ -206,6 +208,7 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 
 	report_damage(faults, &status);
 	report_blocked_copy(faults, status.blocked_at);
+	report_upgrade(faults, status.awaits_upgrade);
 	report_stranded(faults, now, status.is_stranded);
 	if (is_current || status.intake != STREAM_IS_RESTORING)
 		report_intake(faults, status.intake);
@@ -240,6 +243,7 @@ void stream_faults_clear(const struct stream_faults *faults)
 	participant_faults_set(faults->participant, "copy", NULL);
 	participant_faults_set(faults->participant, "damage", NULL);
 	participant_faults_set(faults->participant, "intake", NULL);
+	participant_faults_set(faults->participant, "keep", NULL);
 	participant_faults_set(faults->participant, "records", NULL);
 	participant_faults_set(faults->participant, "spools", NULL);
 	participant_faults_set(faults->participant, "stranded", NULL);

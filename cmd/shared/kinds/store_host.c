@@ -10,7 +10,7 @@ static int attach_stream(void *self, struct group *group, void *files)
 {
 	struct store_host *host = self;
 	const struct store_settings *settings = &host->line.settings;
-	const struct stream_member_options options = {{settings->keep.bytes, settings->keep.age},
+	const struct stream_member_options options = {settings->keep,
 		retry_policy_merge(store_settings_retry_policy(settings), retry_policy_of_groups)};
 
 	return stream_member_open(&host->participant, group, files, &options, &host->stream);

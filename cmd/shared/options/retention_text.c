@@ -89,8 +89,12 @@ static bool add_limit(struct stream_retention *retention, const char *text, bool
 	enum retention_limit kind = retention_text_read_limit(text, retention);
 	bool is_time = kind != RETENTION_IS_SIZE;
 
+	if (strcmp(text, RETENTION_UNFINISHED) == 0) {
+		retention->deletes_finished = true;
+		return !before.deletes_finished || refuse(problem, "retention '%s' is given twice", text);
+	}
 	if (kind == RETENTION_IS_INVALID)
-		return refuse(problem, "retention '%s' is not a size (100G), a time (7d) or 'all'", text);
+		return refuse(problem, "retention '%s' is not a size (100G), a time (7d), 'unfinished' or 'all'", text);
 	if (kind == RETENTION_LACKS_UNIT)
 		return refuse(problem, "retention '%s' has no unit; write %sd for days, %sM for mebibytes, or %sB for bytes",
 			text, text, text, text);
@@ -140,7 +144,7 @@ struct stream_retention retention_text_parse(const struct texts *values)
 
 void retention_text_format(struct stream_retention retention, char out[RETENTION_TEXT_SIZE])
 {
-	out[0] = '\0';
+	snprintf(out, RETENTION_TEXT_SIZE, "%s", retention.deletes_finished ? RETENTION_UNFINISHED : "");
 	if (retention.age != MSEC_NEVER)
 		append_value(out, (uint64_t)retention.age, time_units);
 	if (retention.bytes != UINT64_MAX)

@@ -13,7 +13,7 @@
 #define NONE "none"
 #define INF "inf"
 #define RANGE_MARK ".."
-#define LIMITS_MAX 3 /* words of a retention: one more than is valid */
+#define LIMITS_MAX 4 /* words of a retention: one more than is valid */
 
 _Static_assert(SETTING_TEXT_SIZE >= RETENTION_TEXT_SIZE && SETTING_PROBLEM_SIZE >= RETENTION_PROBLEM_SIZE,
 	"they are passed on");
@@ -39,7 +39,7 @@ static bool parse_retention(struct store_settings *settings, const char *text, c
 	} while (rest.size > 0 && count < LIMITS_MAX);
 	if (strcmp(text, NONE) != 0 && !retention_text_read(&(struct texts){limit, count}, NULL, &retention, problem))
 		return false;
-	settings->keep = (struct store_retention){retention.bytes, retention.age};
+	settings->keep = retention;
 	settings->named |= SETTING_BIT(SETTING_KEEP);
 	return true;
 }
@@ -117,10 +117,12 @@ static bool read_number(const struct setting_row *row, const char *text, uint64_
 
 static void explain_number(const struct setting_row *row, const char *text, char problem[SETTING_PROBLEM_SIZE])
 {
-	const char *or_word = row->traits & SETTING_TAKES_NONE ? " or " NONE : row->traits & SETTING_TAKES_INF ? " or " INF : "";
+	const char *or_word = row->traits & SETTING_TAKES_NONE ? " or " NONE
+		: row->traits & SETTING_TAKES_INF              ? " or " INF
+							       : "";
 	char least[RETENTION_TEXT_SIZE];
 
-	retention_text_format((struct stream_retention){row->least, MSEC_NEVER}, least);
+	retention_text_format((struct stream_retention){.bytes = row->least, .age = MSEC_NEVER}, least);
 	if (row->form == SETTING_AS_ODD_COUNT)
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s must be 1, 3 or 5", row->name);
 	else if (row->form == SETTING_AS_SIZE)
@@ -184,7 +186,7 @@ const char *setting_text_format(const struct store_settings *settings, enum sett
 	enum setting_form form = setting_rows[setting].form;
 
 	if (form == SETTING_AS_RETENTION) {
-		retention_text_format((struct stream_retention){settings->keep.bytes, settings->keep.age}, out);
+		retention_text_format(settings->keep, out);
 	} else if (form == SETTING_AS_BACKOFF) {
 		(void)setting_text_format_backoff(settings->backoff, out);
 	} else if (setting_text_is_inf(settings, setting)) {
@@ -201,7 +203,7 @@ const char *setting_text_format(const struct store_settings *settings, enum sett
 		uint64_t number = store_settings_number(settings, setting);
 
 		if (form == SETTING_AS_SIZE && number % KIB == 0)
-			retention_text_format((struct stream_retention){number, MSEC_NEVER}, out);
+			retention_text_format((struct stream_retention){.bytes = number, .age = MSEC_NEVER}, out);
 		else
 			snprintf(out, SETTING_TEXT_SIZE, "%" PRIu64, number);
 	}

@@ -91,7 +91,7 @@ static const struct {
 	{"vec", "push-front pop pop-front index-of insert swap truncate tail"},
 	{"set", "subset"},
 	{"catalog", "peers tags streams groups consumers backlog metrics top me id ping explain graph doctor announce"},
-	{"stream", "info failed rewind delete-group mark marks reset-mark keep trim release"},
+	{"stream", "info failed rewind create-group delete-group mark marks reset-mark keep trim release"},
 	{"group", "propose query log leader lock locks"},
 	{"backup", "save restore"},
 	{"node", "drain resume remove dismiss recover rekey end-upgrade rebalance"},

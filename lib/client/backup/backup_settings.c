@@ -9,10 +9,8 @@ struct store_settings backup_settings_founding(const struct backup_store *saved)
 	struct buffer types = {0};
 
 	if (saved->shape.kind == BACKUP_STREAM) {
-		const struct stream_retention retention = backup_stream_retention(saved->content);
-
 		if (!store_settings_has(&settings, SETTING_KEEP))
-			settings.keep = (struct store_retention){retention.bytes, retention.age};
+			settings.keep = backup_stream_retention(saved->content);
 		settings.named |= SETTING_BIT(SETTING_KEEP);
 		return settings;
 	}

@@ -144,6 +144,12 @@ static enum stream_save_phase on_records(struct stream_save *save, const struct 
 	return error == OK ? after_records(save) : STREAM_SAVE_MALFORMED;
 }
 
+/* The groups have finished the deleted records meanwhile, but their saved checkpoints would count them as lost. */
+static bool prefers_new_checkpoints(const struct stream_save *save)
+{
+	return save->section->store.settings.keep.deletes_finished && save->section->failures + 1 < BACKUP_SAVE_TRIES;
+}
+
 /* A new run may have used offsets again, so the pages could belong to two different logs. */
 static enum stream_save_phase on_info(struct stream_save *save, const struct restore_reply *reply)
 {
@@ -155,7 +161,7 @@ static enum stream_save_phase on_info(struct stream_save *save, const struct res
 		return start_again(save);
 	if (save->unsaved.first >= save->unsaved.end)
 		return backup_write_section_end(save->section->writer) == OK ? STREAM_SAVE_DONE : STREAM_SAVE_MALFORMED;
-	if (info.first <= save->unsaved.first || info.first >= save->unsaved.end)
+	if (info.first <= save->unsaved.first || info.first >= save->unsaved.end || prefers_new_checkpoints(save))
 		return start_again(save);
 	save->unsaved.first = info.first;
 	return STREAM_SAVE_RECORDS;

@@ -7,9 +7,9 @@ enum error settings_edit_prepare(const struct store_info *info, const struct sto
 {
 	if (!info->is_editable) {
 		/* The command of 0.7 needs no gate. */
-		const struct stream_command keep = {.kind = STREAM_KEEP, .retention = {edit->keep.bytes, edit->keep.age}};
+		const struct stream_command keep = {.kind = STREAM_KEEP, .retention = edit->keep};
 
-		if (edit->named != SETTING_BIT(SETTING_KEEP))
+		if (edit->named != SETTING_BIT(SETTING_KEEP) || edit->keep.deletes_finished)
 			return ERROR_OLDER_MEMBER;
 		stream_command_encode(&keep, out);
 		return OK;

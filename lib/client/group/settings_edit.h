@@ -7,7 +7,7 @@
 
 /*
  * Appends the command to propose. info: of the store; zero for a replica of 0.7. Until the upgrade has ended,
- * only the retention can be edited; anything else is ERROR_OLDER_MEMBER.
+ * only the size and age of the retention can be edited; anything else is ERROR_OLDER_MEMBER.
  * ERROR_NOT_ALLOWED: the edit names the placement of a served store.
  */
 MUST_CHECK enum error settings_edit_prepare(const struct store_info *info, const struct store_settings *edit,

@@ -28,8 +28,10 @@ struct store_settings store_limits_halve_retention(const struct store_info *info
 
 	if (half < needed)
 		return (struct store_settings){0};
-	return (struct store_settings){SETTING_BIT(SETTING_KEEP),
-		.keep = {u64_max(half / unit, 1) * unit, info->settings.keep.age}};
+	struct store_settings edit = {SETTING_BIT(SETTING_KEEP), .keep = info->settings.keep};
+
+	edit.keep.bytes = u64_max(half / unit, 1) * unit;
+	return edit;
 }
 
 bool store_limits_replica_binds(const struct store_info *info)

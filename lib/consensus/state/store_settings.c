@@ -30,12 +30,12 @@ const struct setting_row setting_rows[SETTINGS] = {
 		SETTING_IS_EDITABLE | SETTING_IS_IN_ID | SETTING_TAKES_NONE, AT(capacity), .least = 1, .most = UINT64_MAX,
 		.value = "N", .help = "limit the queue to N entries"},
 	[SETTING_KEEP] = {"keep", "stream", SETTING_AS_RETENTION, SETTING_IS_EDITABLE | SETTING_TAKES_NONE, AT(keep),
-		.value = "LIMIT", .help = "size, age, both or all; deletes unread records too"},
+		.value = "LIMIT", .help = "all, unfinished, or a size or age (even if unread)"},
 	[SETTING_ATTEMPTS] = {"attempts", "pqueue stream", SETTING_AS_COUNT, SETTING_IS_EDITABLE | SETTING_TAKES_INF,
 		AT(attempts), .least = 1, .most = RETRY_UNLIMITED, .value = "N",
 		.help = "fail a job or record after N attempts, or inf"},
-	[SETTING_BACKOFF] = {"backoff", "pqueue stream", SETTING_AS_BACKOFF, SETTING_IS_EDITABLE, AT(backoff),
-		.value = "RANGE", .help = "wait between attempts, such as 30s..1h or 1m"},
+	[SETTING_BACKOFF] = {"backoff", "pqueue stream", SETTING_AS_BACKOFF, SETTING_IS_EDITABLE, AT(backoff), .value = "RANGE",
+		.help = "wait between attempts, such as 30s..1h or 1m"},
 };
 
 /* ---- one field ---- */
@@ -59,7 +59,7 @@ static bool is_equal(const struct store_settings *a, const struct store_settings
 	if (storage_of(setting) == STORED_TEXT)
 		return strcmp(store_settings_text(a, setting), store_settings_text(b, setting)) == 0;
 	if (storage_of(setting) == STORED_RETENTION)
-		return a->keep.bytes == b->keep.bytes && a->keep.age == b->keep.age;
+		return stream_retention_equal(a->keep, b->keep);
 	if (storage_of(setting) == STORED_BACKOFF)
 		return backoff_range_equal(a->backoff, b->backoff);
 	return store_settings_number(a, setting) == store_settings_number(b, setting);
@@ -96,9 +96,7 @@ static void put_value(struct buffer *out, const struct store_settings *settings,
 	if (storage_of(setting) == STORED_TEXT) {
 		cbor_put_text(out, bytes_of_text(store_settings_text(settings, setting)));
 	} else if (storage_of(setting) == STORED_RETENTION) {
-		cbor_put_array(out, 2);
-		cbor_put_uint(out, settings->keep.bytes);
-		cbor_put_uint(out, (uint64_t)settings->keep.age);
+		stream_retention_put(out, settings->keep);
 	} else if (storage_of(setting) == STORED_BACKOFF) {
 		cbor_put_array(out, 2);
 		cbor_put_uint(out, (uint64_t)settings->backoff.first);
@@ -118,9 +116,7 @@ static void get_value(struct cbor *in, enum setting setting, struct store_settin
 		else
 			cbor_fail(in);
 	} else if (storage_of(setting) == STORED_RETENTION) {
-		cbor_array_of(in, 2);
-		out->keep.bytes = cbor_uint(in);
-		out->keep.age = (msec)cbor_uint_up_to(in, MSEC_NEVER);
+		out->keep = stream_retention_get(in);
 		out->named |= SETTING_BIT(setting);
 	} else if (storage_of(setting) == STORED_BACKOFF) {
 		cbor_array_of(in, 2);
@@ -169,7 +165,7 @@ struct store_settings store_settings_defaults(const char *kind)
 {
 	const struct retry_policy *retry = strcmp(kind, "pqueue") == 0 ? &retry_policy_of_queues : &retry_policy_of_groups;
 	const struct store_settings all = {.named = store_settings_of_kind(kind),
-		.keep = {UINT64_MAX, MSEC_NEVER},
+		.keep = STREAM_KEEP_ALL,
 		.attempts = retry->attempts,
 		.backoff = retry->backoff};
 

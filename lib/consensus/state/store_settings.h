@@ -5,13 +5,14 @@
  * One struct serves as the full settings of a store and as a request: only its *named* settings count.
  *
  *      settings = {key: value, ...}      the named settings; the key is the number of its `enum setting`
- *      value    = a number, a text, [bytes, age] for a retention, or [first, last] for a backoff
+ *      value    = a number, a text, a retention (stream_retention.h), or [first, last] for a backoff
  *
  * The decoder skips keys that it does not know. See "Add a setting" in lib/README.md.
  */
 #ifndef STATE_STORE_SETTINGS_H
 #define STATE_STORE_SETTINGS_H
 
+#include "consensus/state/stream_retention.h"
 #include "core/base/blob.h"
 #include "core/base/error.h"
 #include "core/base/time.h"
@@ -42,12 +43,6 @@ enum setting {
 
 enum store_timing { STORE_TIMING_DEFAULT, STORE_TIMING_LAN, STORE_TIMING_WAN };
 
-/* Records are deleted when they exceed either limit. */
-struct store_retention {
-	uint64_t bytes; /* UINT64_MAX: no limit */
-	msec age; /* MSEC_NEVER: no limit */
-};
-
 /* It has no pointers. All zero: nothing is named. */
 struct store_settings {
 	uint32_t named; /* SETTING_BIT of each setting that has a value */
@@ -57,7 +52,7 @@ struct store_settings {
 	char tag[SETTING_TAG_MAX + 1]; /* that every host must have; empty: none */
 	uint64_t quota; /* bytes; 0: no limit */
 	uint64_t capacity; /* entries; 0: no limit */
-	struct store_retention keep;
+	struct stream_retention keep;
 	uint64_t attempts; /* before a job or record fails; or RETRY_UNLIMITED */
 	struct backoff_range backoff;
 };
@@ -70,7 +65,7 @@ enum setting_form {
 	SETTING_AS_COUNT, /* uint64_t */
 	SETTING_AS_ODD_COUNT, /* uint64_t */
 	SETTING_AS_SIZE, /* uint64_t, in bytes */
-	SETTING_AS_RETENTION, /* struct store_retention */
+	SETTING_AS_RETENTION, /* struct stream_retention */
 	SETTING_AS_BACKOFF /* struct backoff_range */
 };
 

@@ -17,6 +17,7 @@ static const struct field_row spec_fields[] = {
 	FIELD_NUMBER(1, struct pool_spec, retry.attempts, RETRY_UNLIMITED),
 	FIELD_NUMBER(2, struct pool_spec, retry.backoff.first, RETRY_DELAY_MAX),
 	FIELD_NUMBER(3, struct pool_spec, retry.backoff.last, RETRY_DELAY_MAX),
+	FIELD_NUMBER(10, struct pool_spec, deletes_finished, 1),
 	FIELDS_END,
 };
 

@@ -18,6 +18,7 @@ struct pool_spec pool_settings_to_spec(const char *kind, const char *name, const
 		.timing = (enum store_timing)all.timing,
 		.keep_bytes = all.keep.bytes,
 		.keep_age = all.keep.age,
+		.deletes_finished = all.keep.deletes_finished,
 		.replicas = (uint8_t)all.replicas};
 
 	if (strcmp(kind, "stream") == 0)
@@ -41,7 +42,7 @@ struct store_settings pool_settings_from_spec(const struct pool_spec *spec)
 	all.replicas = spec->replicas;
 	all.quota = spec->quota;
 	all.capacity = spec->capacity;
-	all.keep = (struct store_retention){spec->keep_bytes, spec->keep_age};
+	all.keep = (struct stream_retention){spec->keep_bytes, spec->keep_age, spec->deletes_finished};
 	if (spec->attempts > 0)
 		all.attempts = spec->attempts;
 	if (spec->retry.attempts > 0)

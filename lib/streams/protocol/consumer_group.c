@@ -261,9 +261,10 @@ enum error crew_refusal(const struct producer *producer, const struct wish *wish
 	if (wish->answers != producer->options.wants_answers)
 		return ERROR_NOT_ALLOWED;
 	if (crew == NULL)
-		return OK;
+		return wish->room > 0 && producer->options.requires_groups ? ERROR_GROUP_NOT_FOUND : OK;
 	/* Another filter would finish the backlog without delivering it. */
-	bool has_same_filter = criteria_equal(crew->account->criteria, wish->criteria);
+	bool has_same_filter = criteria_equal(crew->account->criteria, wish->criteria) ||
+		(wish->criteria == NULL && producer->options.requires_groups);
 
 	return has_same_filter && group_mode_has_same_order(&crew->account->mode, &wish->mode) ? OK : ERROR_CONFLICT;
 }

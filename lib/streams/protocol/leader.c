@@ -161,6 +161,20 @@ void leader_set_retry(struct producer *producer, struct retry_policy policy)
 	producer->options.backoff = policy.backoff;
 }
 
+/* The state machine now rejects the first checkpoint of a group that a member has created. */
+void leader_require_groups(struct producer *producer, msec now, bool is_required, struct outbox *out)
+{
+	bool was_required = producer->options.requires_groups;
+
+	producer->options.requires_groups = is_required;
+	for (struct crew *crew = crew_after(producer, NULL), *next; is_required && !was_required && crew != NULL; crew = next) {
+		next = crew_after(producer, crew);
+		if (crew->commit.version == 0)
+			(void)producer_change_group(producer->streams, now, producer,
+				&(struct group_change){.name = crew->account->name, .deletes = true}, out);
+	}
+}
+
 void leader_set_cache(struct producer *producer, size_t size)
 {
 	ASSERT(size > 0);

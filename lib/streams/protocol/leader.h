@@ -31,6 +31,8 @@ void leader_write(struct producer *producer, msec now, struct supply batch, stru
 void leader_set_capabilities(struct producer *producer, uint64_t skills);
 void leader_set_cache(struct producer *producer, size_t size); /* replaces options.keep; bytes, above 0 */
 void leader_set_retry(struct producer *producer, struct retry_policy policy); /* replaces options.tries_max and .backoff */
+/* While it is set, a member of an unknown group gets ERROR_GROUP_NOT_FOUND, and a member may omit its group's filter. */
+void leader_require_groups(struct producer *producer, msec now, bool is_required, struct outbox *out);
 /* Charges the memory for consumers to this account, which is borrowed. Call it before there is a consumer or a group. */
 void leader_set_account(struct producer *producer, struct memory_account *account);
 /* Releases memory that is idle or needed elsewhere. Call it in every turn, once a second, and at the time that it returns. */

@@ -311,7 +311,10 @@ bool leader_on_checkpoint(struct producer *producer, msec now, const struct stor
 	if (group->version == 0)
 		return true;
 	bool is_valid = checkpoint_decode(group->checkpoint, &checkpoint) == OK;
+	bool is_new = crew == NULL;
 	crew = restore(producer, now, &group->name, &checkpoint);
+	if (is_new)
+		crew_leases_inherit(crew, now);
 	crew->commit.version = crew->commit.next_version = group->version;
 	checkpoint_records_fini(&checkpoint.records);
 	crews_expire(producer);

@@ -53,6 +53,7 @@ struct producer_options {
 	bool tell_undelivered;
 	bool stores_groups;                /* a new group gets no record before producer_groups_stored has counted it */
 	bool is_leader;                    /* of a replicated stream; see leader.h. It needs `past` */
+	bool requires_groups;              /* see leader_require_groups */
 	bool needs_consumer;               /* the owner writes only while a consumer is connected */
 	struct rate rate;                  /* for each group, and for each plain consumer that reads a backlog */
 	size_t keep;                       /* bytes of memory with records that stay for those who come later; 0: none do */

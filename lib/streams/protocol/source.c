@@ -108,7 +108,7 @@ static void close_link(struct source *source, enum error reason, struct outbox *
 static bool is_refusal(enum error reason)
 {
 	return reason == ERROR_NOT_ALLOWED || reason == ERROR_OLDER_RELEASE || reason == ERROR_NO_CAPACITY || reason == ERROR_MALFORMED ||
-		reason == ERROR_FRAME_TOO_LARGE || reason == ERROR_NO_PERMISSION;
+		reason == ERROR_FRAME_TOO_LARGE || reason == ERROR_NO_PERMISSION || reason == ERROR_GROUP_NOT_FOUND;
 }
 
 bool source_was_refused(const struct source *source)

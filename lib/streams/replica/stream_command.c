@@ -133,6 +133,11 @@ bool stream_command_has_compressed(const struct stream_command *command)
 	return compression_is_used(command->batch.records);
 }
 
+bool stream_command_may_delete(const struct stream_command *command)
+{
+	return command->kind == STREAM_TRIM || command->kind == STREAM_EXPIRE || command->kind == STREAM_PUT_GROUP;
+}
+
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 {
 	struct stream_command command;
@@ -146,7 +151,7 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 		return SKILL_V0_6;
 	if (command.kind == STREAM_PUT_GROUP)
 		return checkpoint_needs(command.bytes);
-	return command.kind == STREAM_DECLARE ? SKILL_GATE : 0;
+	return command.kind == STREAM_DECLARE ? SKILL_GATE : stream_retention_needs(command.retention);
 }
 
 bool stream_command_needs_serve(struct bytes encoded)
@@ -198,23 +203,4 @@ bool stream_result_refuses_compression(enum error reason, struct bytes encoded)
 	if (reason != OK)
 		return reason == ERROR_OLDER_MEMBER || reason == ERROR_MALFORMED;
 	return stream_result_decode(encoded, &result) == OK && result.kind == STREAM_INVALID;
-}
-
-void stream_retention_put(struct buffer *out, struct stream_retention retention)
-{
-	cbor_put_array(out, 2);
-	cbor_put_uint(out, retention.bytes);
-	cbor_put_int(out, retention.age);
-}
-
-struct stream_retention stream_retention_get(struct cbor *in)
-{
-	struct stream_retention retention;
-
-	cbor_array_of(in, 2);
-	retention.bytes = cbor_uint(in);
-	retention.age = (msec)cbor_uint_up_to(in, MSEC_NEVER);
-	if (retention.bytes == 0 || retention.age == 0)
-		cbor_fail(in);
-	return retention;
 }

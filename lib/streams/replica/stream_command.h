@@ -15,6 +15,7 @@
 #ifndef REPLICATED_STREAM_COMMAND_H
 #define REPLICATED_STREAM_COMMAND_H
 
+#include "consensus/state/stream_retention.h"
 #include "streams/replica/stream_batch.h"
 #include "streams/replica/stream_mark.h"
 
@@ -23,16 +24,6 @@
 #define STREAM_CHECKPOINTS_MAX (64u * MIB) /* bytes for all of them; no further group is created beyond that */
 #define STREAM_ANY_VERSION UINT64_MAX
 #define STREAM_ATTEMPTS_DEFAULT 5 /* for each record of a consumer group */
-
-struct cbor;
-
-/* Records are deleted when they exceed either limit. */
-struct stream_retention {
-	uint64_t bytes; /* UINT64_MAX: no limit */
-	msec age; /* MSEC_NEVER: no limit */
-};
-
-#define STREAM_KEEP_ALL ((struct stream_retention){UINT64_MAX, MSEC_NEVER})
 
 /* Bounds on the current time, in msec since 1970, which hold if a quorum of the voters has correct clocks. */
 struct stream_time {
@@ -47,7 +38,10 @@ enum stream_command_kind {
 	 * last record that it has, and drops the records before that. An empty batch only requests the result.
 	 */
 	STREAM_APPEND = 1,
-	/* id: the consumer group. term: 0 for any. expected: its version, 0 if absent. version. bytes: empty deletes it. */
+	/*
+	 * id: the consumer group. term: 0 for any. expected: its version, 0 if absent. version. bytes: empty deletes it.
+	 * With `deletes_finished`, it also deletes records, and a new group may be rejected; see stream_state_floor.c.
+	 */
 	STREAM_PUT_GROUP,
 	STREAM_KEEP, /* retention */
 	STREAM_TRIM, /* offset: the records before it are deleted. Rejected if it is beyond the next offset */
@@ -105,6 +99,7 @@ struct stream_result {
 void stream_command_encode(const struct stream_command *command, struct buffer *out); /* appends */
 MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_command *out); /* does not check records */
 bool stream_command_has_compressed(const struct stream_command *command);
+bool stream_command_may_delete(const struct stream_command *command); /* records */
 /* As `needs` of state/state.h. */
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded);
 bool stream_command_needs_serve(struct bytes encoded);
@@ -114,8 +109,5 @@ void stream_result_encode(const struct stream_result *result, struct buffer *out
 MUST_CHECK enum error stream_result_decode(struct bytes encoded, struct stream_result *out);
 /* Whether this outcome of a command with compressed batches means that the client must resend it plain. */
 bool stream_result_refuses_compression(enum error reason, struct bytes encoded);
-
-void stream_retention_put(struct buffer *out, struct stream_retention retention); /* as one CBOR item */
-struct stream_retention stream_retention_get(struct cbor *in);
 
 #endif

@@ -45,7 +45,7 @@ struct stream_info {
 	uint64_t first, next;
 	uint64_t bytes; /* that the retained batches take in a journal; an estimate after a trim */
 	uint64_t publishers, groups;
-	struct stream_retention retention;
+	struct stream_retention retention; /* see stream_retention_limits */
 	enum stream_intake intake; /* at the replica that answers */
 	size_t runs; /* 0 until the first leader has started the stream */
 	struct stream_run run[STREAM_RUNS_MAX];

@@ -247,7 +247,7 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 		add_to_backlog(replica, &command, (struct range){result.next - result.added, result.next});
 	if (replica->served_term != 0 && command.kind == STREAM_PUT_GROUP)
 		emit(replica, (struct stream_event){.kind = STREAM_EVENT_GROUP, .bytes = blob_copy(encoded)});
-	if (replica->served_term != 0 && (command.kind == STREAM_TRIM || command.kind == STREAM_EXPIRE))
+	if (replica->served_term != 0 && stream_command_may_delete(&command))
 		emit(replica, (struct stream_event){.kind = STREAM_EVENT_TRIM, .range = {result.first, result.next}});
 }
 
@@ -645,5 +645,6 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.ignored_step = replica->ignored_step,
 		.is_stranded = !group_role(replica->options.group).has_entries && stream_replica_disk(replica).written > 0 &&
 			!stream_voters_have_source(replica),
+		.awaits_upgrade = stream_voters_await_upgrade(replica) && !replica->gate.is_cut_off,
 		.slows_publishers = replica->pace_at != MSEC_NEVER};
 }

@@ -118,7 +118,8 @@ bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t ter
 		return false;
 	if (end == extents->first) {
 		*out = (struct stream_command){STREAM_EXPIRE, .term = term, .time.earliest = limit.wall};
-		return stream_extents_retained(extents, summary->retention, limit.wall) > extents->first;
+		return stream_extents_retained(extents, summary->retention, limit.wall) > extents->first ||
+			stream_state_floor(group_state(replica->options.group)) > extents->first;
 	}
 	msec date = msec_max(0, limit.wall - limit.age - 1);
 

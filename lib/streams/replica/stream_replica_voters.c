@@ -152,6 +152,22 @@ static void forget_disconnected(struct stream_replica *replica)
 	}
 }
 
+/* The voters' retention matters only until the first run. */
+static struct stream_retention announced_retention(const struct stream_replica *replica)
+{
+	struct stream_retention own = replica->options.retention;
+
+	return stream_replica_summary(replica)->runs == 0 ? own : stream_retention_limits(own);
+}
+
+/* A peer could not read the status, and the stream must not start with another retention meanwhile. */
+bool stream_voters_await_upgrade(const struct stream_replica *replica)
+{
+	uint64_t needs = stream_retention_needs(announced_retention(replica));
+
+	return needs != 0 && (needs & ~group_capabilities(replica->options.group)) != 0;
+}
+
 static void announce(struct stream_replica *replica)
 {
 	struct range gap = stream_replica_gap(replica);
@@ -161,18 +177,19 @@ static void announce(struct stream_replica *replica)
 		.wall = replica->wall,
 		.is_full = stream_replica_disk(replica).is_full,
 		.is_copying = gap.first < gap.end || group_annex_view(replica->options.group).needs_snapshot,
-		.retention = replica->options.retention};
+		.retention = announced_retention(replica)};
 	bool is_due = replica->now >= replica->announce_at || status.is_full != replica->announced.is_full ||
 		status.is_copying != replica->announced.is_copying || status.first != replica->announced.first;
+	bool is_withheld = stream_voters_await_upgrade(replica);
 	struct member member;
 
 	for (size_t cursor = 0; group_annex_next_peer(replica->options.group, &cursor, &member);) {
 		struct replica_peer *peer = peer_of(replica, &member.peer);
 
-		if (is_due || peer->informed != member.incarnation)
+		if (!is_withheld && (is_due || peer->informed != member.incarnation))
 			stream_replica_send(replica, &member.peer,
 				&(struct stream_peer_message){STREAM_PEER_STATUS, .status = status});
-		peer->informed = member.incarnation;
+		peer->informed = is_withheld ? 0 : member.incarnation;
 		peer->is_connected = true;
 	}
 	forget_disconnected(replica);
@@ -204,12 +221,13 @@ static void add_voter(struct voter_poll *poll, const struct stream_peer_status *
 	poll->fit += !status->is_full && !status->is_copying;
 	poll->longest.bytes = u64_max(poll->longest.bytes, status->retention.bytes);
 	poll->longest.age = msec_max(poll->longest.age, status->retention.age);
+	poll->longest.deletes_finished &= status->retention.deletes_finished;
 }
 
 static struct voter_poll poll_voters(const struct stream_replica *replica, const struct annex_view *view)
 {
 	const struct voters *voters = &view->voters->incoming;
-	struct voter_poll poll = {.quorum = voters->count / 2u + 1};
+	struct voter_poll poll = {.quorum = voters->count / 2u + 1, .longest.deletes_finished = true};
 
 	for (size_t i = 0; i < voters->count; i++) {
 		const struct id *id = &voters->member[i].peer;

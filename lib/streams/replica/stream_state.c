@@ -104,7 +104,7 @@ static void put_info(const struct stream_state *state, struct buffer *answer)
 		.bytes = summary->extents.bytes,
 		.publishers = state->publishers.count,
 		.groups = state->groups.count,
-		.retention = summary->retention,
+		.retention = stream_retention_limits(summary->retention),
 		.intake = intake_of(state),
 		.runs = summary->runs};
 
@@ -114,15 +114,15 @@ static void put_info(const struct stream_state *state, struct buffer *answer)
 
 static void put_group(const struct stream_state *state, const struct stream_query *query, struct buffer *answer)
 {
-	const struct blob *item = id_table_get(&state->groups, &query->id);
+	const struct known_group *group = id_table_get(&state->groups, &query->id);
 
 	if (query->kind == STREAM_QUERY_NEXT_GROUP) {
-		size_t next = id_table_lower(&state->groups, &query->id) + (item != NULL);
+		size_t next = id_table_lower(&state->groups, &query->id) + (group != NULL);
 
-		item = next < state->groups.count ? state->groups.slot[next].value : NULL;
+		group = next < state->groups.count ? state->groups.slot[next].value : NULL;
 	}
-	if (item) {
-		struct stream_checkpoint checkpoint = stream_state_checkpoint_of(item);
+	if (group) {
+		struct stream_checkpoint checkpoint = stream_state_checkpoint_of(group);
 
 		stream_checkpoint_encode(&checkpoint, answer);
 	}
@@ -203,7 +203,7 @@ static bool configure(void *self, const struct store_settings *edit)
 	if (store_settings_invalid(edit, STREAM_KIND) != 0 || (has_retention && summary->runs == 0))
 		return false;
 	if (has_retention)
-		summary->retention = (struct stream_retention){edit->keep.bytes, edit->keep.age};
+		summary->retention = edit->keep;
 	return true;
 }
 
@@ -213,7 +213,7 @@ static void describe(const void *self, struct store_info *info)
 
 	store_info_complete(info, STREAM_KIND);
 	if (summary->runs > 0)
-		info->settings.keep = (struct store_retention){summary->retention.bytes, summary->retention.age};
+		info->settings.keep = summary->retention;
 	info->entries = summary->extents.next - summary->extents.first;
 	info->bytes = summary->extents.bytes;
 }
@@ -271,7 +271,7 @@ uint64_t stream_state_memory(const struct state *state)
 		self->summary.extents.capacity * sizeof(struct stream_extent);
 
 	return sizeof *self + summary + self->publishers.count * sizeof(struct known_publisher) +
-		slots * sizeof *self->groups.slot;
+		self->groups.count * sizeof(struct known_group) + slots * sizeof *self->groups.slot;
 }
 
 size_t stream_state_mark_count(const struct state *state)
@@ -291,6 +291,11 @@ bool stream_state_group_at(const struct state *state, size_t n, struct stream_ch
 	if (n < groups->count)
 		*out = stream_state_checkpoint_of(groups->slot[n].value);
 	return n < groups->count;
+}
+
+uint64_t stream_state_floor(const struct state *state)
+{
+	return stream_state_find_floor(self_of(state));
 }
 
 void stream_state_set_gate(const struct state *state, struct stream_gate gate)

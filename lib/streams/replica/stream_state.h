@@ -48,6 +48,14 @@ const struct stream_summary *stream_state_summary(const struct state *state);
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */
 
 /*
+ * The first offset that `deletes_finished` retains; the first retained one without that retention. After an edit or a restore,
+ * the records before it remain until the leader's next EXPIRE.
+ */
+uint64_t stream_state_floor(const struct state *state);
+/* The first offset from `first` on that the group with this checkpoint still needs. */
+uint64_t stream_state_floor_of(struct bytes stored, uint64_t first);
+
+/*
  * Writes the runs as clients must see them. After a rollback, both histories have the earlier runs, but with different records,
  * so the present run then replaces all offsets.
  */
@@ -56,7 +64,7 @@ void stream_state_client_runs(const struct stream_summary *summary, struct strea
 /* Returns NULL unless the item is a valid summary. */
 struct stream_summary *stream_state_decode_summary(struct bytes item);
 void stream_state_free_summary(struct stream_summary *summary); /* a decoded one; accepts NULL */
-/* The capabilities that the consumer groups and the marks among the items of STREAM_RESTORE_ITEMS need. */
+/* The capabilities that the items of STREAM_RESTORE_ITEMS need. */
 uint64_t stream_state_items_needs(struct bytes items);
 
 void stream_state_set_gate(const struct state *state, struct stream_gate gate);

@@ -140,12 +140,14 @@ static enum stream_result_kind expire(struct stream_summary *summary, const stru
 static enum stream_result_kind put_group(struct stream_state *state, const struct stream_command *command)
 {
 	const struct stream_checkpoint checkpoint = {command->id, command->version, command->bytes};
-	const struct blob *stored = id_table_get(&state->groups, &command->id);
+	const struct known_group *stored = id_table_get(&state->groups, &command->id);
 	uint64_t version = stored ? stream_state_checkpoint_of(stored).version : 0;
 
 	if (command->bytes.size > STREAM_CHECKPOINT_MAX || (command->bytes.size > 0 && command->version == 0))
 		return STREAM_INVALID;
 	if (is_restoring(&state->summary) || (command->expected != STREAM_ANY_VERSION && command->expected != version))
+		return STREAM_REJECTED;
+	if (!stored && command->bytes.size > 0 && !stream_state_admits_group(state, command))
 		return STREAM_REJECTED;
 	return stream_state_put_group(state, &checkpoint) ? STREAM_APPLIED : STREAM_OVER_LIMIT;
 }
@@ -303,6 +305,8 @@ void stream_state_apply(void *self, const struct state_moment *moment, struct by
 		outcome.kind = STREAM_REJECTED;
 	else
 		outcome.kind = dispatch(state, &command, &outcome);
+	if (outcome.kind == STREAM_APPLIED && stream_command_may_delete(&command))
+		stream_extents_trim(&state->summary.extents, stream_state_find_floor(state));
 	if (outcome.added > 0 && !id_equal(&command.id, &state->declarer))
 		state->forms.end = u64_min(state->forms.end, summary->extents.next - outcome.added);
 	outcome.first = summary->extents.first;

@@ -3,6 +3,7 @@
  *
  *      stream_state.c         creation, queries, and the admission of batches
  *      stream_state_apply.c   commands
+ *      stream_state_floor.c   the records that every consumer group has finished
  *      stream_state_items.c   publishers, marks and consumer groups, snapshots and the hash
  */
 #ifndef REPLICATED_STREAM_STATE_INTERNAL_H
@@ -21,11 +22,18 @@ struct known_publisher {
 	uint64_t end; /* the offset after its last record */
 };
 
+#define STREAM_FLOOR_UNKNOWN UINT64_MAX
+
+struct known_group {
+	struct blob *item;
+	uint64_t floor; /* a cache of stream_state_floor.c */
+};
+
 struct stream_state {
 	struct stream_summary summary;
 	struct id_table publishers; /* struct known_publisher * */
 	struct list by_use; /* the publishers, least recently used first */
-	struct id_table groups; /* struct blob *: the item */
+	struct id_table groups; /* struct known_group * */
 	size_t group_bytes;
 	struct id_table marks; /* struct blob *: the item */
 	struct id digest; /* the XOR of the checksums of all publishers, groups and marks */
@@ -42,7 +50,11 @@ void stream_state_apply(void *self, const struct state_moment *moment, struct by
 void stream_state_put_publisher(struct stream_state *state, const struct known_publisher *publisher);
 /* An empty checkpoint deletes the group. false: a new group would exceed the limits. */
 bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint);
-struct stream_checkpoint stream_state_checkpoint_of(const struct blob *item);
+struct stream_checkpoint stream_state_checkpoint_of(const struct known_group *group);
+
+uint64_t stream_state_find_floor(struct stream_state *state); /* see stream_state_floor; it changes only the cache */
+/* Whether the retention allows this PUT_GROUP for a group that does not exist. */
+bool stream_state_admits_group(const struct stream_state *state, const struct stream_command *put);
 
 uint64_t stream_state_mark(const struct stream_state *state, struct bytes name); /* 0: none */
 bool stream_state_put_mark(struct stream_state *state, struct stream_mark mark); /* false: there is no room for a new name */

@@ -97,17 +97,20 @@ static enum error restore_publisher(struct stream_state *state, struct bytes bod
 
 static void replace_group(struct stream_state *state, const struct id *name, struct blob *item)
 {
-	struct blob *old = id_table_remove(&state->groups, name);
+	struct known_group *old = id_table_remove(&state->groups, name);
 
 	if (old) {
-		toggle(state, old);
-		state->group_bytes -= blob_size(old);
-		blob_drop(old);
+		toggle(state, old->item);
+		state->group_bytes -= blob_size(old->item);
+		blob_drop(old->item);
+		memory_free(old);
 	}
 	if (item) {
+		const struct known_group group = {item, STREAM_FLOOR_UNKNOWN};
+
 		toggle(state, item);
 		state->group_bytes += blob_size(item);
-		id_table_put(&state->groups, name, item);
+		id_table_put(&state->groups, name, memory_copy(&group, sizeof group));
 	}
 }
 
@@ -132,10 +135,10 @@ bool stream_state_put_group(struct stream_state *state, const struct stream_chec
 	return true;
 }
 
-struct stream_checkpoint stream_state_checkpoint_of(const struct blob *item)
+struct stream_checkpoint stream_state_checkpoint_of(const struct known_group *group)
 {
 	struct stream_checkpoint checkpoint;
-	enum error error = stream_checkpoint_decode(body_of(blob_bytes(item)), &checkpoint);
+	enum error error = stream_checkpoint_decode(body_of(blob_bytes(group->item)), &checkpoint);
 
 	ASSERT(error == OK);
 	return checkpoint;
@@ -163,10 +166,15 @@ uint64_t stream_state_items_needs(struct bytes items)
 	uint64_t needs = 0;
 
 	while (cbor_bytes_next(&items, &item)) {
-		if (is_group(item, &group))
+		struct stream_summary *summary = stream_state_decode_summary(item);
+
+		if (summary)
+			needs |= stream_retention_needs(summary->retention);
+		else if (is_group(item, &group))
 			needs |= checkpoint_needs(group.bytes);
 		else if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
 			needs |= SKILL_V0_6;
+		stream_state_free_summary(summary);
 	}
 	return needs;
 }
@@ -324,24 +332,32 @@ static void add_item(struct queue *items, struct blob *item)
 	*(struct blob **)queue_put(items, sizeof(struct blob *)) = item;
 }
 
-void *stream_state_export(const struct stream_state *state)
+static struct queue *list_items(const struct stream_state *state, const struct stream_summary *summary)
 {
 	struct queue *items = memory_new(sizeof *items);
 
-	add_item(items, encode_summary(&state->summary));
+	add_item(items, encode_summary(summary));
 	LIST_EACH (use, &state->by_use)
 		add_item(items, encode_publisher(LIST_OF(use, struct known_publisher, use)));
-	for (size_t i = 0; i < state->groups.count; i++)
-		add_item(items, blob_keep(state->groups.slot[i].value));
+	TABLE_EACH (const struct known_group, group, &state->groups)
+		add_item(items, blob_keep(group->item));
 	TABLE_EACH (struct blob, mark, &state->marks)
 		add_item(items, blob_keep(mark));
 	return items;
 }
 
+void *stream_state_export(const struct stream_state *state)
+{
+	struct stream_summary summary = state->summary;
+
+	summary.retention = stream_retention_limits(summary.retention);
+	return list_items(state, &summary);
+}
+
 void *stream_state_freeze(const void *self)
 {
 	const struct stream_state *state = self;
-	struct queue *items = stream_state_export(state);
+	struct queue *items = list_items(state, &state->summary);
 
 	if (state->forms.form != RECORD_FORM_UNKNOWN)
 		add_item(items, encode_forms(state));
@@ -374,9 +390,9 @@ void stream_state_clear(void *self)
 	struct stream_state *state = self;
 	struct stream_gate gate = state->gate;
 
-	for (size_t i = 0; i < state->groups.count; i++)
-		blob_drop(state->groups.slot[i].value);
-	id_table_fini(&state->groups);
+	TABLE_EACH (struct known_group, group, &state->groups)
+		blob_drop(group->item);
+	id_table_free_all(&state->groups);
 	stream_state_clear_marks(state);
 	id_table_fini(&state->marks);
 	id_table_free_all(&state->publishers);

@@ -143,7 +143,7 @@ static void the_forecast_counts_the_bytes_that_the_target_stores(void **unused)
 	struct restore_forecast forecast = backup_stream_forecast(&saved, retention, 0);
 
 	assert_true(forecast.bytes < retention.bytes && forecast.deleted == 0);
-	forecast = backup_stream_forecast(&saved, (struct stream_retention){forecast.bytes / 2, retention.age}, 0);
+	forecast = backup_stream_forecast(&saved, (struct stream_retention){forecast.bytes / 2, retention.age, false}, 0);
 	assert_int_equal(forecast.deleted, 5);
 	buffer_fini(&page);
 	buffer_fini(&pages);

@@ -135,7 +135,7 @@ static void an_invalid_edit_changes_nothing(void **unused)
 		{capacity | SETTING_BIT(SETTING_TIMING), .timing = STORE_TIMING_WAN, .capacity = 2},
 		{capacity | SETTING_BIT(SETTING_REPLICAS), .replicas = 2, .capacity = 2},
 		{capacity | SETTING_BIT(SETTING_QUOTA), .quota = 1, .capacity = 2},
-		{capacity | SETTING_BIT(SETTING_KEEP), .keep = {1, 1}, .capacity = 2},
+		{capacity | SETTING_BIT(SETTING_KEEP), .keep = {1, 1, false}, .capacity = 2},
 	};
 	struct replica replica;
 

@@ -26,7 +26,7 @@ static void a_raised_limit_has_room_for_the_refused_write(void **state)
 
 static void a_halved_retention_keeps_its_age_and_is_never_zero(void **state)
 {
-	struct store_info info = {.settings.keep = {UINT64_MAX, 5000}, .bytes = 21 * MIB};
+	struct store_info info = {.settings.keep = {UINT64_MAX, 5000, false}, .bytes = 21 * MIB};
 
 	(void)state;
 	assert_int_equal(store_limits_halve_retention(&info, 0).keep.bytes, 10 * MIB);

@@ -17,7 +17,7 @@ static struct store_settings example_of(enum setting setting)
 	if (row->form == SETTING_AS_TYPES || row->form == SETTING_AS_TAG)
 		store_settings_set_text(&settings, setting, bytes_of_text("str"));
 	else if (row->form == SETTING_AS_RETENTION)
-		settings.keep = (struct store_retention){1000, 2000};
+		settings.keep = (struct stream_retention){1000, 2000, false};
 	else if (row->form == SETTING_AS_BACKOFF)
 		settings.backoff = (struct backoff_range){1000, 2000};
 	else
@@ -92,7 +92,8 @@ static void values_outside_their_row_are_invalid(void **state)
 	settings.quota = SETTING_QUOTA_MIN - 1;
 	assert_int_equal(store_settings_invalid(&settings, "pqueue"),
 		SETTING_BIT(SETTING_REPLICAS) | SETTING_BIT(SETTING_QUOTA));
-	settings = (struct store_settings){.named = SETTING_BIT(SETTING_KEEP) | SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF)};
+	settings = (struct store_settings){
+		.named = SETTING_BIT(SETTING_KEEP) | SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF)};
 	assert_int_equal(store_settings_invalid(&settings, "stream"), settings.named);
 }
 

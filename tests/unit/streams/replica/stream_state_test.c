@@ -111,7 +111,7 @@ static uint64_t expire(const struct state *state, msec earliest, msec latest)
 
 static void retention_keeps_its_limit_and_little_more(void **unused)
 {
-	struct state state = started(1, (struct stream_retention){UINT64_MAX, 5000});
+	struct state state = started(1, (struct stream_retention){UINT64_MAX, 5000, false});
 
 	(void)unused;
 	for (uint64_t n = 0; n < 10000; n++) {
@@ -122,7 +122,7 @@ static void retention_keeps_its_limit_and_little_more(void **unused)
 	}
 	assert_int_equal(expire(&state, 5000, 99999), 0);
 	assert_in_range(expire(&state, 10000, 10000), 4900, 5000);
-	apply(&state, (struct stream_command){STREAM_KEEP, .retention = {59 * 2000, MSEC_NEVER}});
+	apply(&state, (struct stream_command){STREAM_KEEP, .retention = {59 * 2000, MSEC_NEVER, false}});
 	assert_in_range(expire(&state, 99999, 99999), 7900, 8000);
 	assert_int_equal(apply(&state, (struct stream_command){STREAM_TRIM, .offset = 10001}).kind, STREAM_REJECTED);
 	apply(&state, (struct stream_command){STREAM_TRIM, .offset = 9999});
@@ -218,7 +218,7 @@ static enum error prepare_edit(const struct state *state, struct store_settings 
 
 static void a_new_retention_waits_for_the_end_of_a_restore(void **unused)
 {
-	const struct store_settings keep = {SETTING_BIT(SETTING_KEEP), .keep = {1024, MSEC_NEVER}};
+	const struct store_settings keep = {SETTING_BIT(SETTING_KEEP), .keep = {1024, MSEC_NEVER, false}};
 	struct state state = started(1, STREAM_KEEP_ALL);
 
 	(void)unused;
@@ -257,7 +257,7 @@ static void a_restore_replaces_the_marks_and_hides_them_until_its_end(void **unu
 
 static void a_future_date_does_not_draw_later_records_into_the_oldest_extent(void **unused)
 {
-	const struct stream_retention retention = {UINT64_MAX, 86400000};
+	const struct stream_retention retention = {UINT64_MAX, 86400000, false};
 	struct stream_extents *extents = memory_new(sizeof *extents);
 
 	(void)unused;

@@ -1,0 +1,126 @@
+#!/usr/bin/env bats
+# A replicated stream as a work queue: --keep unfinished and create-group.
+# tests/run: sanitized
+# shellcheck disable=SC2154  # bats sets $stderr
+load helper
+load gateway
+load pool
+
+has_info() { [ "$(mosaik stream info "${3:-orders}" -o "$1" | xargs)" = "$2" ]; }
+has_group() { [ "$(mosaik stream groups orders "$1" -o "$2" | xargs)" = "$3" ]; }
+publish() { seq "$@" | mosaik produce --replicated orders; }
+take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
+
+@test "a record stays until every group has finished it, and a failed one until it is dismissed" {
+	start h1
+	mosaik stream create orders -q --keep unfinished --keep 1G
+	has_info keep 'unfinished 1G'
+	publish 10
+	run -65 --separate-stderr mosaik consume --as biling orders
+	[[ $stderr == *"error[no-group]"*"'mosaik stream create-group orders biling'"* ]]
+	run -65 --separate-stderr mosaik stream create-group orders billing --from end
+	[[ $stderr == *"'mosaik stream trim orders 10'"* ]]
+	has_info first,groups '0 0'
+	mosaik stream create-group orders billing --attempts 1
+	mosaik stream create-group orders audit --prefix 1
+	[ "$(take audit 2)" = '1 10' ]
+	eventually has_group audit offset 10
+	has_info first 0
+	ready_before mosaik consume --as billing --arg orders -- test 4 != 2>billing.err
+	eventually has_group billing offset,failed '10 1'
+	eventually has_info first 3
+	mosaik stream dismiss orders billing
+	eventually has_info first,records '10 0'
+	run -0 --separate-stderr mosaik stream rewind orders audit 2
+	[[ $stderr == *"offset 2 is no longer retained"* ]]
+}
+
+@test "an edit deletes finished records only with --force, and the last group leaves the rest" {
+	start h1
+	mosaik stream create orders -q
+	publish 10
+	mosaik stream create-group orders fast --from 8
+	mosaik stream create-group orders slow --from 3
+	run -65 --separate-stderr mosaik stream edit orders --keep unfinished
+	[[ $stderr == *"the 3 records"*"--force"* ]]
+	has_info first,keep '0 all'
+	mosaik stream keep orders unfinished 7d 1G --force
+	eventually has_info first,keep '3 unfinished 7d 1G'
+	mosaik stream edit orders --keep unfinished
+	mosaik stream delete-group orders slow
+	has_info first 8
+	mosaik stream delete-group orders fast
+	has_info first,records '8 2'
+	run -64 mosaik stream edit orders --keep unfinished --keep all
+	run -64 mosaik produce --data spool --keep unfinished other </dev/null
+}
+
+@test "create-group can be repeated, and refuses a group that differs" {
+	start h1
+	mosaik stream create orders -q
+	local options=(--where kind=sale --order-by user --attempts 20 --backoff 10s..1h)
+	mosaik stream create-group orders billing "${options[@]}"
+	echo '{"kind":"sale","user":1}' | mosaik produce --replicated orders
+	mosaik stream create-group orders billing "${options[@]}" --from end
+	has_group billing offset,order,field,attempts '0 key user 20'
+	run -65 mosaik stream create-group orders billing --where kind=sale --if-absent
+	run -65 mosaik stream create-group orders billing --order-by user --if-absent
+	run -65 --separate-stderr mosaik stream create-group orders billing "${options[@]}" --attempts 3
+	[[ $stderr == *"'mosaik stream edit orders --as billing'"* ]]
+	mosaik stream create-group orders billing "${options[@]}" --attempts 3 --if-absent
+	run -65 mosaik stream create-group orders late --from 2
+	run -64 mosaik stream create-group orders both --ordered --order-by user
+	run -64 mosaik consume --as billing --where kind=sale orders -- cat
+	run -0 mosaik consume --as billing --where kind=sale --order-by user -c 1 orders -- cat
+	[ "$output" = '{"kind":"sale","user":1}' ]
+}
+
+@test "a backup keeps the retention, and the records of its slowest group" {
+	start h1
+	gateway open --allow-create
+	post 200 stream/orders/create '{"keep":"unfinished","keep_bytes":1048576}'
+	has_info keep 'unfinished 1M'
+	publish 10
+	mosaik stream create-group orders slow
+	mosaik stream create-group orders fast --from end
+	[ "$(take slow 4)" = '1 2 3 4' ]
+	eventually has_info first 4
+	mosaik backup save saved orders
+	[ "$(mosaik backup list saved -o keep)" = 'unfinished 1M' ]
+	mosaik backup restore saved orders --into copy --create
+	has_info first,next,groups,keep '4 10 2 unfinished 1M' copy
+	[ "$(mosaik consume --as slow -c 6 copy | xargs)" = '5 6 7 8 9 10' ]
+	eventually has_info records 0 copy
+}
+
+@test "a served stream starts with the retention of its replicas" {
+	local host
+	for host in a b c; do background mosaik stream serve orders --data "$host" --expect 3 --keep unfinished --lan; done
+	eventually has_info keep,state 'unfinished open'
+}
+
+@test "the stored retention opens from a log and the registry" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/unfinished-1.tar.gz" --no-same-owner
+	use_sample_network stored
+	start h1
+	eventually has_info first,next,keep '2 5 unfinished 1M'
+	[ "$(take billing 3)" = '3 4 5' ]
+	eventually has_info records 0
+}
+
+# UNFINISHED_MIB=1000 bats -f 'fixed size' makes it a large run.
+@test "the disk space stays under a fixed size while ten times as much passes through" {
+	local limit=${UNFINISHED_MIB:-48} group round used
+	start h1
+	mosaik stream create orders -q --keep unfinished
+	for group in billing audit; do mosaik stream create-group orders "$group"; done
+	for group in billing audit; do ready mosaik consume --as "$group" orders >/dev/null; done
+	head -c $((limit * 1024 * 1024 * 3 / 16)) /dev/urandom | base64 -w 8191 >quarter
+	for round in {1..40}; do
+		mosaik produce --replicated orders <quarter
+		used=$(du -sm --exclude=reserve h1 | cut -f 1)
+		echo "round $round: $used MiB"
+		((used <= limit))
+		eventually has_info records 0
+	done
+}

@@ -273,8 +273,9 @@ $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S Makefile
 endif
 
 # These sources need LMDB, libmicrohttpd, libtasn1 or zlib. Only the programs that use them link them, and load those libraries.
+# Only the gateway uses cmd/shared/api.
 UNSHARED := lib/disk/raftlog/% lib/disk/rekey/% lib/disk/inotify/% lib/io/tdx/% %/http_server.c %/http_gzip.c \
-	cmd/shared/host/% cmd/shared/kinds/% cmd/shared/locks/%
+	cmd/shared/host/% cmd/shared/kinds/% cmd/shared/locks/% cmd/shared/api/%
 SO_SRC := $(filter-out $(UNSHARED),$(LIB_SRC) $(COMMON_SRC))
 
 # Link-time optimisation takes a minute of CPU time for each link, so it runs once, on the code that all nodes share.
@@ -306,8 +307,6 @@ $(COMMON): $(COMMON_SRC:%.c=$B/%.o)
 REST := $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC) $(COMMON_SRC))) $(BLAKE3_OBJ)
 $B/librest.a: $(REST)
 $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
-# The part of the gateway that does no I/O, for its tests.
-$B/libapi.a: $(patsubst %.c,$B/%.o,$(wildcard cmd/mosaik-gateway/api_*.c))
 $B/%.a:
 	@mkdir -p $(@D)
 	$Qrm -f $@ && $(AR) rcs $@ $^
@@ -351,16 +350,16 @@ FAKING := $(if $(CORE),$(filter $B/tests/unit/consensus/service/%,$(UNIT)))
 $B/libparts.a: $(CORE_SRC:%.c=$B/lto/%.o) $(REST)
 $(FAKING): %: %.o $B/libsim.a $B/libparts.a
 	$(link) -flto=auto -g0 $(TEST_LDLIBS) $(LDLIBS)
-$(filter-out $(FAKING),$(UNIT)): %: %.o $B/libsim.a $B/libapi.a $(STATIC)
+$(filter-out $(FAKING),$(UNIT)): %: %.o $B/libsim.a $(STATIC)
 	$(link) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(link) $(LDLIBS)
-$(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/tests/sim/sim_files.o $B/libapi.a $(COMMON) $(LIB)
+$(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/tests/sim/sim_files.o $(COMMON) $(LIB)
 	$(link) $(LDLIBS)
 $B/tests/sim/linearizable: $B/tests/sim/work/linear.o $B/tests/sim/work/linear_history.o
 $(TOOLS): %: %.o $(STATIC)
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(LDLIBS)
-$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $B/libapi.a $(COMMON) $(LIB)
+$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $(COMMON) $(LIB)
 	$(link) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests

@@ -10,7 +10,7 @@
 #include "core/base/heap.h"
 #include "client/group/group_client.h"
 #include "cmd/shared/client/catalog_client.h"
-#include "cmd/mosaik-gateway/api_request.h"
+#include "cmd/shared/api/api_request.h"
 
 enum channel_use {
 	CHANNEL_READS, /* shared */

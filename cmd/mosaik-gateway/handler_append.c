@@ -7,7 +7,7 @@
  * A request with `as` first reads that publisher's mark, and sends the records above it. A mismatch repeats both steps.
  */
 #include "cmd/shared/formats/json_put.h"
-#include "cmd/mosaik-gateway/api_operands.h"
+#include "cmd/shared/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "io/keys/key.h"
 #include "streams/replica/stream_command.h"

@@ -1,5 +1,5 @@
 /* handler_mark.c - reads the mark of a named publisher. */
-#include "cmd/mosaik-gateway/api_operands.h"
+#include "cmd/shared/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/shared/formats/json_put.h"
 #include "streams/replica/stream_query.h"

@@ -4,7 +4,7 @@
  * Requests for one key take turns, because all but one of their swaps would fail in each round.
  */
 #include "cmd/shared/verbs/collection_value.h"
-#include "cmd/mosaik-gateway/api_operands.h"
+#include "cmd/shared/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/lease.h"
 

@@ -2,7 +2,7 @@
  * handler_verb.c - runs a verb of cmd/shared/verbs/verbs.h. The next page of a list is read when the caller has room for it.
  */
 #include "cmd/shared/formats/json_put.h"
-#include "cmd/mosaik-gateway/api_operands.h"
+#include "cmd/shared/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"

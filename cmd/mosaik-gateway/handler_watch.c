@@ -11,7 +11,7 @@
  */
 #include "cmd/shared/verbs/change_text.h"
 #include "cmd/shared/formats/json_put.h"
-#include "cmd/mosaik-gateway/api_operands.h"
+#include "cmd/shared/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/map_wire.h"
 

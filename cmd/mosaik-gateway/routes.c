@@ -4,8 +4,8 @@
 #include "cmd/mosaik-gateway/routes.h"
 
 #include "mesh/access/access.h"
-#include "cmd/mosaik-gateway/api_guard.h"
-#include "cmd/mosaik-gateway/api_openapi.h"
+#include "cmd/shared/api/api_guard.h"
+#include "cmd/shared/api/api_openapi.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/page.h"
 

@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "cmd/mosaik-gateway/api_guard.h"
-#include "cmd/mosaik-gateway/api_handle.h"
-#include "cmd/mosaik-gateway/api_operands.h"
+#include "cmd/shared/api/api_guard.h"
+#include "cmd/shared/api/api_handle.h"
+#include "cmd/shared/api/api_operands.h"
 
 #define TOKEN "0123456789abcdef0123456789abcdef"
 /* Gateways of different versions must read each other's leases. */

@@ -1,7 +1,7 @@
 /*
  * api_selection.c - see api_selection.h.
  */
-#include "cmd/mosaik-gateway/api_selection.h"
+#include "cmd/shared/api/api_selection.h"
 
 #include "stores/values/document.h"
 #include "streams/records/criterion_text.h"

@@ -1,10 +1,10 @@
 /*
  * api_schema.h - the schemas of requests and responses, in the dialect of OpenAPI 3.0. All functions append JSON members.
  */
-#ifndef CMD_GATEWAY_API_SCHEMA_H
-#define CMD_GATEWAY_API_SCHEMA_H
+#ifndef CMD_API_SCHEMA_H
+#define CMD_API_SCHEMA_H
 
-#include "cmd/mosaik-gateway/api_route.h"
+#include "cmd/shared/api/api_route.h"
 
 void api_schema_put_request(const char *name, const struct api_route *route, struct buffer *out);
 void api_schema_put_shared(struct buffer *out); /* "Problem", "Step" and those of all answers */

@@ -1,12 +1,12 @@
 /*
  * api_schema.c - see api_schema.h.
  */
-#include "cmd/mosaik-gateway/api_schema.h"
+#include "cmd/shared/api/api_schema.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/mosaik-gateway/api_settings.h"
+#include "cmd/shared/api/api_settings.h"
 #include "cmd/shared/client/store_report.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/options/options.h"
@@ -153,22 +153,6 @@ static void put_plain(const struct api_rule *rule, struct buffer *out)
 		put_bounded(rule, out);
 }
 
-static void put_operand(enum api_member member, struct buffer *out)
-{
-	const struct api_rule *rule = api_body_rule(member);
-
-	if (rule->syntax <= SYNTAX_DATA_ARRAY)
-		put_data(rule->name, rule->syntax == SYNTAX_DATA_ARRAY, out);
-	else if (member == API_STEPS)
-		put_list(rule->name, "Step", out);
-	else if (member == API_AFTER_MARK || rule->syntax == SYNTAX_POSITION)
-		put_number_or_string(rule, out);
-	else if (rule->syntax == SYNTAX_ARRAY)
-		put_typed(rule->name, member == API_WHERE ? "string" : "integer", true, out);
-	else
-		put_plain(rule, out);
-}
-
 /* Generated clients handle one type best, so only a limit that `edit` can remove is also described as a string. */
 static void put_setting(enum api_action action, enum setting setting, struct buffer *out)
 {
@@ -188,6 +172,24 @@ static void put_setting(enum api_action action, enum setting setting, struct buf
 	open_schema(NULL, "string", out);
 	json_put_text(out, "example", row->traits & SETTING_TAKES_INF ? "inf" : "none");
 	json_put_close(out, "}]}");
+}
+
+static void put_operand(enum api_member member, struct buffer *out)
+{
+	const struct api_rule *rule = api_body_rule(member);
+
+	if (rule->syntax <= SYNTAX_DATA_ARRAY)
+		put_data(rule->name, rule->syntax == SYNTAX_DATA_ARRAY, out);
+	else if (member == API_STEPS)
+		put_list(rule->name, "Step", out);
+	else if (member == API_AFTER_MARK || rule->syntax == SYNTAX_POSITION)
+		put_number_or_string(rule, out);
+	else if (member == API_ATTEMPTS)
+		put_setting(API_DO_EDIT, SETTING_ATTEMPTS, out);
+	else if (rule->syntax == SYNTAX_ARRAY)
+		put_typed(rule->name, member == API_WHERE || member == API_LEASES ? "string" : "integer", true, out);
+	else
+		put_plain(rule, out);
 }
 
 static void put_settings_member(enum api_action action, unsigned member, struct buffer *out)

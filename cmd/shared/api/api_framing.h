@@ -1,8 +1,8 @@
 /*
  * api_framing.h - turns the JSON lines of a response into one JSON value, for callers that request it.
  */
-#ifndef CMD_GATEWAY_API_FRAMING_H
-#define CMD_GATEWAY_API_FRAMING_H
+#ifndef CMD_API_FRAMING_H
+#define CMD_API_FRAMING_H
 
 #include "core/base/bytes.h"
 

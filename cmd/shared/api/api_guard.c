@@ -1,7 +1,7 @@
 /*
  * api_guard.c - see api_guard.h.
  */
-#include "cmd/mosaik-gateway/api_guard.h"
+#include "cmd/shared/api/api_guard.h"
 
 #include <stdio.h>
 #include <strings.h>

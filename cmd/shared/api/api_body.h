@@ -1,10 +1,10 @@
 /*
  * api_body.h - the members of the JSON object in a gateway request.
  */
-#ifndef CMD_GATEWAY_API_BODY_H
-#define CMD_GATEWAY_API_BODY_H
+#ifndef CMD_API_BODY_H
+#define CMD_API_BODY_H
 
-#include "cmd/mosaik-gateway/api_error.h"
+#include "cmd/shared/api/api_error.h"
 #include "stores/values/type.h"
 
 enum api_member {
@@ -63,10 +63,25 @@ enum api_member {
 	API_IF_REVISION,
 	API_REVISIONS,
 	API_FORCE,
+	API_RUNNING,
+	API_DELAYED,
+	API_NOW,
+	API_LEASES,
+	API_CLAIM_COUNT,
+	API_ATTEMPTS,
+	API_BACKOFF,
+	API_ERROR,
+	API_REJECT,
+	API_RETRY_DELAY,
+	API_ORDER_BY,
+	API_OFFSET,
+	API_OFFSETS,
+	API_NEXT,
 	API_MEMBERS,
 };
-_Static_assert(API_MEMBERS <= 64, "a set of members is one word");
-#define API_BIT(member) (UINT64_C(1) << (member))
+__extension__ typedef unsigned __int128 api_member_set;
+_Static_assert(API_MEMBERS <= 128, "a set has a bit for each member");
+#define API_BIT(member) ((api_member_set)1 << (member))
 #define API_NUMBER_MAX (UINT64_C(1) << 53) /* a double holds it exactly */
 #define API_STEP_OPS "is has absent revision put del"
 
@@ -103,7 +118,7 @@ struct api_value {
 };
 
 struct api_form {
-	uint64_t required, optional; /* sets of API_BIT */
+	api_member_set required, optional; /* sets of API_BIT */
 };
 
 const struct api_rule *api_body_rule(enum api_member member);

@@ -1,10 +1,10 @@
 /*
  * api_selection.h - the members `from`, `to`, `prefix` and `where` of a stream's `read`, which are those of mosaik-consume.
  */
-#ifndef CMD_GATEWAY_API_SELECTION_H
-#define CMD_GATEWAY_API_SELECTION_H
+#ifndef CMD_API_SELECTION_H
+#define CMD_API_SELECTION_H
 
-#include "cmd/mosaik-gateway/api_body.h"
+#include "cmd/shared/api/api_body.h"
 #include "cmd/shared/options/stream_offset.h"
 
 struct api_selection {

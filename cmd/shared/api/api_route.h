@@ -1,11 +1,11 @@
 /*
  * api_route.h - the table of the POST routes, from which requests are parsed and the OpenAPI document is generated.
  */
-#ifndef CMD_GATEWAY_API_ROUTE_H
-#define CMD_GATEWAY_API_ROUTE_H
+#ifndef CMD_API_ROUTE_H
+#define CMD_API_ROUTE_H
 
 #include "cmd/shared/verbs/verbs.h"
-#include "cmd/mosaik-gateway/api_body.h"
+#include "cmd/shared/api/api_body.h"
 
 /* The kinds of route continue after those of collections. */
 #define API_LOCK COLLECTION_KINDS

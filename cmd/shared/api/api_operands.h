@@ -1,10 +1,10 @@
 /*
  * api_operands.h - converts the members of a request for a store of known types. The functions return false for invalid data.
  */
-#ifndef CMD_GATEWAY_API_OPERANDS_H
-#define CMD_GATEWAY_API_OPERANDS_H
+#ifndef CMD_API_OPERANDS_H
+#define CMD_API_OPERANDS_H
 
-#include "cmd/mosaik-gateway/api_request.h"
+#include "cmd/shared/api/api_request.h"
 
 struct api_operands {
 	struct verb_call call; /* ready for verb_next */

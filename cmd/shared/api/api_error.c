@@ -1,7 +1,7 @@
 /*
  * api_error.c - see api_error.h.
  */
-#include "cmd/mosaik-gateway/api_error.h"
+#include "cmd/shared/api/api_error.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /*
  * api_openapi.h - the OpenAPI 3.0 document of the gateway.
  */
-#ifndef CMD_GATEWAY_API_OPENAPI_H
-#define CMD_GATEWAY_API_OPENAPI_H
+#ifndef CMD_API_OPENAPI_H
+#define CMD_API_OPENAPI_H
 
 #include "core/base/bytes.h"
 

@@ -1,11 +1,11 @@
 /*
  * api_route.c - see api_route.h.
  */
-#include "cmd/mosaik-gateway/api_route.h"
+#include "cmd/shared/api/api_route.h"
 
 #include <string.h>
 
-#include "cmd/mosaik-gateway/api_settings.h"
+#include "cmd/shared/api/api_settings.h"
 #include "cmd/shared/options/options.h"
 #include "mesh/discovery/group_name.h"
 

@@ -1,7 +1,7 @@
 /*
  * api_framing.c - see api_framing.h.
  */
-#include "cmd/mosaik-gateway/api_framing.h"
+#include "cmd/shared/api/api_framing.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,14 +1,14 @@
 /*
  * api_openapi.c - see api_openapi.h.
  */
-#include "cmd/mosaik-gateway/api_openapi.h"
+#include "cmd/shared/api/api_openapi.h"
 
 #include <ctype.h>
 #include <stdio.h>
 
 #include "cmd/shared/formats/json_put.h"
-#include "cmd/mosaik-gateway/api_framing.h"
-#include "cmd/mosaik-gateway/api_schema.h"
+#include "cmd/shared/api/api_framing.h"
+#include "cmd/shared/api/api_schema.h"
 #include "node/version.h"
 
 #define TEXT_SIZE 64

@@ -4,10 +4,10 @@
  * A browser adds Origin to every POST, so no web site can write. It sends the site's name as Host, so a gateway without a token
  * is safe from DNS rebinding.
  */
-#ifndef CMD_GATEWAY_API_GUARD_H
-#define CMD_GATEWAY_API_GUARD_H
+#ifndef CMD_API_GUARD_H
+#define CMD_API_GUARD_H
 
-#include "cmd/mosaik-gateway/api_error.h"
+#include "cmd/shared/api/api_error.h"
 #include "mesh/access/token_list.h"
 
 struct api_caller {

@@ -1,7 +1,7 @@
 /*
  * api_operands.c - see api_operands.h.
  */
-#include "cmd/mosaik-gateway/api_operands.h"
+#include "cmd/shared/api/api_operands.h"
 
 #include <stdio.h>
 

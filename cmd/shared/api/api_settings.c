@@ -1,5 +1,5 @@
 /* api_settings.c - see api_settings.h. */
-#include "cmd/mosaik-gateway/api_settings.h"
+#include "cmd/shared/api/api_settings.h"
 
 #include <stdio.h>
 
@@ -92,6 +92,17 @@ static bool add_keep_bytes(uint64_t bytes, struct store_settings *settings, stru
 		return api_fail(error, 400, "operand", "'keep' and 'keep_bytes' both give a size");
 	settings->keep.bytes = bytes;
 	settings->named |= SETTING_BIT(SETTING_KEEP);
+	return true;
+}
+
+bool api_settings_read_retry(const struct api_value member[API_MEMBERS], struct retry_policy *out, struct api_error *error)
+{
+	struct store_settings given = {0};
+
+	if ((member[API_ATTEMPTS].name && !read_setting(NULL, SETTING_ATTEMPTS, member[API_ATTEMPTS].json, &given, error)) ||
+		(member[API_BACKOFF].name && !read_setting(NULL, SETTING_BACKOFF, member[API_BACKOFF].json, &given, error)))
+		return false;
+	*out = store_settings_retry_policy(&given);
 	return true;
 }
 

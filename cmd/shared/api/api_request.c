@@ -1,7 +1,7 @@
 /*
  * api_request.c - see api_request.h.
  */
-#include "cmd/mosaik-gateway/api_request.h"
+#include "cmd/shared/api/api_request.h"
 
 #include <string.h>
 

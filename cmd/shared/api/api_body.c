@@ -1,13 +1,14 @@
 /*
  * api_body.c - see api_body.h.
  */
-#include "cmd/mosaik-gateway/api_body.h"
+#include "cmd/shared/api/api_body.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "core/base/base64.h"
 #include "core/base/text.h"
+#include "core/work/batch_rule.h"
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
@@ -74,6 +75,20 @@ static const struct api_rule rules[API_MEMBERS] = {
 	[API_IF_REVISION] = {"if_revision", SYNTAX_NUMBER, 0, API_NUMBER_MAX},
 	[API_REVISIONS] = {"revisions", SYNTAX_FLAG, 1, 1},
 	[API_FORCE] = {"force", SYNTAX_FLAG, 1, 1},
+	[API_RUNNING] = {"running", SYNTAX_FLAG, 1, 1},
+	[API_DELAYED] = {"delayed", SYNTAX_FLAG, 1, 1},
+	[API_NOW] = {"now", SYNTAX_FLAG, 1, 1},
+	[API_LEASES] = {"leases", SYNTAX_ARRAY, 1, BATCH_HELD_MAX},
+	[API_CLAIM_COUNT] = {"count", SYNTAX_NUMBER, 1, BATCH_HELD_MAX},
+	[API_ATTEMPTS] = {"attempts", SYNTAX_SETTING, 0, 0},
+	[API_BACKOFF] = {"backoff", SYNTAX_TEXT, 0, 0},
+	[API_ERROR] = {"error", SYNTAX_TEXT, 0, 0},
+	[API_REJECT] = {"reject", SYNTAX_FLAG, 1, 1},
+	[API_RETRY_DELAY] = {"delay", SYNTAX_DURATION, 0, RETRY_DELAY_MAX},
+	[API_ORDER_BY] = {"order_by", SYNTAX_TEXT, 0, 0},
+	[API_OFFSET] = {"offset", SYNTAX_NUMBER, 0, API_NUMBER_MAX},
+	[API_OFFSETS] = {"offsets", SYNTAX_ARRAY, 1, ELEMENTS_MAX},
+	[API_NEXT] = {"next", SYNTAX_FLAG, 1, 1},
 };
 
 static const struct {
@@ -174,7 +189,7 @@ static bool read_value(const struct api_rule *rule, struct api_value *value, str
 }
 
 /* Returns API_MEMBERS if no allowed member has this name. */
-static size_t find_member(const struct api_rule *table, struct bytes name, uint64_t allowed, bool *is_base64)
+static size_t find_member(const struct api_rule *table, struct bytes name, api_member_set allowed, bool *is_base64)
 {
 	const size_t suffix = strlen(BASE64_SUFFIX);
 
@@ -187,7 +202,7 @@ static size_t find_member(const struct api_rule *table, struct bytes name, uint6
 	return API_MEMBERS;
 }
 
-static bool refuse_unknown(const struct api_rule *table, struct bytes name, uint64_t allowed, struct api_error *error)
+static bool refuse_unknown(const struct api_rule *table, struct bytes name, api_member_set allowed, struct api_error *error)
 {
 	char shown[VALUES_SHOWN_SIZE];
 	struct buffer names = {0};
@@ -211,12 +226,12 @@ static bool refuse_unknown(const struct api_rule *table, struct bytes name, uint
  */
 static bool omits(const struct api_rule *table, struct bytes name, size_t at, const struct api_value member[API_MEMBERS])
 {
-	const uint64_t kept = API_BIT(API_PRIORITY) | API_BIT(API_KEY) | API_BIT(API_VALUE) | API_BIT(API_FROM) |
+	const api_member_set kept = API_BIT(API_PRIORITY) | API_BIT(API_KEY) | API_BIT(API_VALUE) | API_BIT(API_FROM) |
 		API_BIT(API_TO) | API_BIT(API_IF_REVISION);
 	bool is_base64;
 
 	if (at == API_MEMBERS)
-		return table == rules && find_member(rules, name, UINT64_MAX, &is_base64) < API_MEMBERS;
+		return table == rules && find_member(rules, name, ~(api_member_set)0, &is_base64) < API_MEMBERS;
 	return table != rules || !(kept & API_BIT(at)) || member[at].name || text_ends_with(name, BASE64_SUFFIX);
 }
 

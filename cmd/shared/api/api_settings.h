@@ -3,10 +3,10 @@
  *
  * A string is read like the value of the setting's option. A number is in entries, bytes or seconds.
  */
-#ifndef CMD_GATEWAY_API_SETTINGS_H
-#define CMD_GATEWAY_API_SETTINGS_H
+#ifndef CMD_API_SETTINGS_H
+#define CMD_API_SETTINGS_H
 
-#include "cmd/mosaik-gateway/api_body.h"
+#include "cmd/shared/api/api_body.h"
 #include "consensus/state/store_settings.h"
 
 /* These members continue after `enum setting`. */
@@ -26,5 +26,7 @@ struct api_form api_settings_edit_form(const char *kind);
 /* object: as in api_body_read. *out must be zeroed. */
 bool api_settings_read(struct bytes object, const char *kind, struct api_form form, struct api_settings *out,
 	struct api_error *error);
+/* Reads the members `attempts` and `backoff` of another request. An absent one stays unset. */
+bool api_settings_read_retry(const struct api_value member[API_MEMBERS], struct retry_policy *out, struct api_error *error);
 
 #endif

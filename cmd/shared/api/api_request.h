@@ -1,13 +1,13 @@
 /*
  * api_request.h - parses POST /v1/KIND/NAME/VERB and its body, as far as that is possible without the store's types.
  */
-#ifndef CMD_GATEWAY_API_REQUEST_H
-#define CMD_GATEWAY_API_REQUEST_H
+#ifndef CMD_API_REQUEST_H
+#define CMD_API_REQUEST_H
 
-#include "cmd/mosaik-gateway/api_framing.h"
-#include "cmd/mosaik-gateway/api_route.h"
-#include "cmd/mosaik-gateway/api_selection.h"
-#include "cmd/mosaik-gateway/api_settings.h"
+#include "cmd/shared/api/api_framing.h"
+#include "cmd/shared/api/api_route.h"
+#include "cmd/shared/api/api_selection.h"
+#include "cmd/shared/api/api_settings.h"
 #include "mesh/access/permission.h"
 
 #define API_NAME_MAX 128 /* bytes */

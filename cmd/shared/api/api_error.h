@@ -1,8 +1,8 @@
 /*
  * api_error.h - why the gateway refuses or fails a request, and its form as problem details (RFC 9457).
  */
-#ifndef CMD_GATEWAY_API_ERROR_H
-#define CMD_GATEWAY_API_ERROR_H
+#ifndef CMD_API_ERROR_H
+#define CMD_API_ERROR_H
 
 #include "core/base/bytes.h"
 

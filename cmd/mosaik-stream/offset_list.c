@@ -13,7 +13,7 @@
 #include "cmd/shared/options/options.h"
 #include "core/base/text.h"
 #include "io/os/file.h"
-#include "streams/ledger/checkpoint.h"
+#include "streams/ledger/group_operation.h"
 
 #define INPUT_MAX ((size_t)CHECKPOINT_RECORDS_MAX * 64) /* bytes; room for all failed records of a group, even in UTF-16 */
 
@@ -40,7 +40,7 @@ static struct text_in *read_text(void)
 	return text;
 }
 
-struct offset_list offset_list_read(void)
+void offset_list_read(struct buffer *out)
 {
 	struct text_in *text = read_text();
 	struct buffer all = {0};
@@ -48,13 +48,13 @@ struct offset_list offset_list_read(void)
 	struct bytes line;
 
 	while ((status = text_in_next(text, &line)) == TEXT_RECORD) {
-		uint64_t offset;
+		uint64_t number;
 
 		if (line.size == 0)
 			continue;
-		if (!text_number(line, UINT64_MAX - 1, &offset))
+		if (!text_number(line, UINT64_MAX - 1, &number))
 			break;
-		buffer_append(&all, bytes_of(&offset, sizeof offset));
+		buffer_append(&all, bytes_of(&number, sizeof number));
 	}
 	if (status != TEXT_END)
 		fail(EXIT_DATA, "entry", NULL,
@@ -62,13 +62,15 @@ struct offset_list offset_list_read(void)
 			text_in_line(text));
 	text_in_free(text);
 
-	struct offset_list list = {.offset = (void *)all.data};
-	size_t count = all.size / sizeof *list.offset;
+	uint64_t *offset = (void *)all.data;
+	size_t count = all.size / sizeof *offset;
 
 	if (count > 0)
-		qsort(list.offset, count, sizeof *list.offset, compare_offsets);
+		qsort(offset, count, sizeof *offset, compare_offsets);
 	for (size_t i = 0; i < count; i++)
-		if (list.count == 0 || list.offset[i] != list.offset[list.count - 1])
-			list.offset[list.count++] = list.offset[i];
-	return list;
+		if (i == 0 || offset[i] != offset[i - 1])
+			bytes_put_be64(buffer_extend(out, sizeof *offset), offset[i]);
+	buffer_fini(&all);
+	if (out->size / sizeof *offset > GROUP_OFFSETS_MAX)
+		fail(EXIT_DATA, "too-large", NULL, "stdin has more than %d offsets", GROUP_OFFSETS_MAX);
 }

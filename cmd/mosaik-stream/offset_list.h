@@ -6,12 +6,10 @@
 
 #include "core/base/bytes.h"
 
-struct offset_list {
-	uint64_t *offset; /* ascending and distinct, each below UINT64_MAX; the caller frees it with memory_free */
-	size_t count;
-};
-
-/* Reads stdin to its end: one offset per line, or a blank line. After invalid input, prints an error and exits. */
-struct offset_list offset_list_read(void);
+/*
+ * Reads stdin to its end: one offset per line, or a blank line. Fills an empty buffer as group_operation.offsets.
+ * After invalid input, prints an error and exits.
+ */
+void offset_list_read(struct buffer *out);
 
 #endif

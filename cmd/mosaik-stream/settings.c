@@ -42,12 +42,15 @@ static const struct option_row rows[] = {
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
 	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing one with other limits"},
+	{0, "as", OPTION_TEXT, FIELD(group, const char *), "GROUP", NULL, "change this consumer group, not the stream"},
+	{0, "now", OPTION_FLAG, FIELD(now, bool), NULL, NULL, "end the wait of delayed records instead"},
+	{0, "delayed", OPTION_FLAG, FIELD(delayed, bool), NULL, NULL, "list records that wait for a retry instead"},
 	{.name = NULL},
 };
 
 static const struct stream_row subcommands[] = {
 	{{"create", "STREAM", "create a stream in the pool", .options = "@create retry if-absent"}, replicas_create, 1, 1},
-	{{"edit", "STREAM", "change settings while the stream runs", .options = "@edit retry force id",
+	{{"edit", "STREAM", "change settings while the stream runs", .options = "@edit retry force as id",
 		 .page = "Change the settings that the options name. 'none' removes a limit or a tag.\n"
 			 "Records beyond a new retention are deleted, even if they are unread."},
 		verbs_edit, 1, 1},
@@ -58,9 +61,15 @@ static const struct stream_row subcommands[] = {
 		replicas_serve, 1, 1},
 	{{"info", "STREAM", "print the offsets, size and settings", .options = "local columns id"}, verbs_info, 1, 1},
 	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
-	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "local columns id"}, verbs_failed, 1, 2},
-	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "id"}, verbs_retry, 2, 3},
+	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "delayed local columns id"}, verbs_failed,
+		1, 2},
+	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "now id"}, verbs_retry, 2, 3},
 	{{"dismiss", "STREAM GROUP [N|-]", "clear lost and failed records, or offset N", .options = "id"}, verbs_dismiss, 2, 3},
+	{{"pause", "STREAM GROUP", "stop delivering to a consumer group", .options = "id",
+		 .page = "Deliver no record to GROUP until 'resume'. Its members stay connected.\n"
+			 "With -w, wait until they have finished the records that they hold."},
+		verbs_pause, 2, 2},
+	{{"resume", "STREAM GROUP", "continue after 'pause'", .options = "id"}, verbs_resume, 2, 2},
 	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id",
 		 .page = "Move GROUP to WHERE, which is begin, end, end-N, an offset, an age (-- -2h)\n"
 			 "or a time (2026-01-31T12:00:00+01:00, @SECONDS)."},

@@ -8,11 +8,11 @@
 
 struct stream_settings {
 	struct common common;
-	const char *data, *id, *history, *new_key, *discard, *archive, *from, *prefix, *order_by;
+	const char *data, *id, *history, *new_key, *discard, *archive, *from, *prefix, *order_by, *group;
 	struct texts where;
 	uint64_t expect;
 	struct vote_settings vote;
-	bool force, if_absent, from_survivors, local, follow, ordered;
+	bool force, if_absent, from_survivors, local, follow, ordered, now, delayed;
 };
 
 /* One subcommand on one stream. */

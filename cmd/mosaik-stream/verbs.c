@@ -272,6 +272,8 @@ static int edit(const struct stream_invocation *invocation, const struct repair 
 
 int verbs_edit(const struct stream_invocation *invocation)
 {
+	if (invocation->settings->group != NULL)
+		return verbs_edit_group(invocation);
 	const struct repair repair = replicas_repair(invocation);
 
 	return edit(invocation, &repair);

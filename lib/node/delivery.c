@@ -216,6 +216,27 @@ void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t to
 		node_sought(delivery->options.node, now, token, producer_written(delivery->producer));
 }
 
+static void send_result(void *self, uint64_t request, const struct group_result *result)
+{
+	const struct delivery_options *options = self;
+	struct buffer reply = {0};
+
+	group_result_encode(result, &reply);
+	options->ops->reply(options->self, request, buffer_bytes(&reply));
+	buffer_fini(&reply);
+}
+
+void delivery_on_request(struct stream_delivery *delivery, msec now, uint64_t request, struct bytes body)
+{
+	struct group_operation operation;
+
+	if (group_operation_decode(body, &operation) != OK)
+		send_result(&delivery->options, request, &(struct group_result){.verdict = OPERATION_MALFORMED});
+	else if (delivery->producer != NULL &&
+		!leader_operate(delivery->producer, now, request, &operation, outbox_of(delivery)))
+		send_result(&delivery->options, request, &(struct group_result){.verdict = OPERATION_NO_GROUP});
+}
+
 static void warn_no_room(struct stream_delivery *delivery, msec now)
 {
 	if (now < delivery->warn_room_at)
@@ -293,6 +314,7 @@ void delivery_turn(struct stream_delivery *delivery, msec now)
 	delivery->due = leader_put_checkpoints(delivery->producer, now, delivery->options.ops->put_group,
 		delivery->options.self, outbox_of(delivery));
 	delivery->due = msec_min(delivery->due, leader_release_memory(delivery->producer, now, outbox_of(delivery)));
+	leader_report_results(delivery->producer, now, send_result, &delivery->options);
 	start_reads(delivery, now);
 	if (now >= delivery->measure_at)
 		measure_backlogs(delivery, now);

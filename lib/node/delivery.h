@@ -22,6 +22,7 @@ struct delivery_ops {
 	void (*put_group)(void *self, const struct stored_group *group, uint64_t expected);
 	uint64_t (*offset_at)(void *self, msec age, msec date); /* see producer_sought; may be STREAM_OFFSET_UNKNOWN */
 	struct backlog_size (*measure)(void *self, msec now, uint64_t offset);
+	void (*reply)(void *self, uint64_t request, struct bytes reply); /* to delivery_on_request; empty: resend it */
 };
 
 struct delivery_options { /* the pointers are borrowed until delivery_free */
@@ -61,6 +62,8 @@ void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part);
 void delivery_on_damage(struct stream_delivery *delivery, msec now, struct range lost); /* no voter has these records */
 void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t token); /* it has succeeded */
+/* body: that of a replica/stream_request.h, which is a ledger/group_operation.h; borrowed. */
+void delivery_on_request(struct stream_delivery *delivery, msec now, uint64_t request, struct bytes body);
 
 /* Returns whether the fact was about this stream; its message is then dropped. */
 bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact);

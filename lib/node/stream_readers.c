@@ -66,6 +66,13 @@ static struct backlog_size measure(void *self, msec now, uint64_t offset)
 	return stream_replica_measure(((struct stream_readers *)self)->replica, now, offset);
 }
 
+static void reply(void *self, uint64_t request, struct bytes body)
+{
+	const struct stream_readers *readers = self;
+
+	stream_replica_reply(readers->replica, readers->now, request, body);
+}
+
 /* ---- events of the replica ---- */
 
 static void lead(struct stream_readers *readers, msec now, uint64_t term)
@@ -194,6 +201,9 @@ static void take_events(struct stream_readers *readers, msec now)
 		case STREAM_EVENT_LOST:
 			delivery_on_damage(readers->delivery, now, event.range);
 			break;
+		case STREAM_EVENT_REQUEST:
+			delivery_on_request(readers->delivery, now, event.request, blob_bytes(event.bytes));
+			break;
 		}
 		blob_drop(event.bytes);
 	}
@@ -217,7 +227,7 @@ static bool is_busy(const void *self)
 bool stream_readers_open(struct stream_readers *readers, msec now, struct delivery_options options,
 	const struct ticket_policy *policy)
 {
-	static const struct delivery_ops ops = {start_read, start_barrier, put_group, offset_at, measure};
+	static const struct delivery_ops ops = {start_read, start_barrier, put_group, offset_at, measure, reply};
 
 	for (size_t i = 0; policy && i < policy->count; i++)
 		readers->ticket[i] = (struct peer_condition){.kind = PEER_HAS_TICKET, .ticket = policy->rule[i]};

@@ -118,6 +118,23 @@ has_features_of_0_6_and_waits() { # DIRECTORY
 	has_features_of_0_6_and_waits closed
 }
 
+@test "a consumer group has the operations of 0.7 before the command, and all after it" {
+	sample 4
+	daemon closed
+	mosaik-consume --as g --attempts 1 -c 1 -q r -- false || :
+	has_failed() { [ "$(mosaik-stream groups r g -o failed)" = "$1" ]; }
+	eventually has_failed 1
+	run -76 mosaik-stream pause r g
+	run -76 mosaik-stream retry r g --now
+	run -76 mosaik-stream edit r --as g --attempts 3
+	mosaik-stream retry r g
+	run -1 mosaik-stream dismiss r g
+	mosaik-stream rewind r g end
+	[ "$(mosaik-stream groups r g -o backlog)" = 0 ]
+	mosaik-node end-upgrade || [ $? -eq 77 ] # the set has a key
+	mosaik-stream pause r g
+}
+
 @test "data with an open gate in its log or snapshot opens" {
 	sample 4
 	daemon open

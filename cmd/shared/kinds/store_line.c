@@ -18,6 +18,7 @@
 #include "stores/collections/lease.h"
 #include "stores/pool/pool_request.h"
 #include "stores/pool/pool_settings.h"
+#include "streams/replica/stream_request.h"
 
 /* ---- the kinds ---- */
 
@@ -96,7 +97,8 @@ static bool allows_request(const struct host_certificate *certificate, struct by
 static const struct group_permit registry_permit = {.allows_command = allows_request};
 static const struct group_permit stream_permit = {.is_member_command = stream_command_needs_serve,
 	.needs_read = stream_query_needs_read,
-	.needs_work = stream_command_needs_work};
+	.needs_work = stream_command_needs_work,
+	.is_work_query = stream_request_is};
 
 static const struct family_row {
 	void (*describe)(struct store_line *line, const struct store_identity *identity);

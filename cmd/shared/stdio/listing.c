@@ -52,6 +52,11 @@ static void choose(struct listing *listing, const char *wanted)
 		usage_error("%s", problem);
 }
 
+static bool is_yes_no(enum column_kind kind)
+{
+	return kind == COLUMN_YES_NO || kind == COLUMN_EXTRA_YES_NO;
+}
+
 bool listing_is_number(enum column_kind kind)
 {
 	return kind == COLUMN_NUMBER || kind == COLUMN_EXTRA_NUMBER || kind == COLUMN_DETAIL_NUMBER;
@@ -200,7 +205,7 @@ void listing_text(struct listing *listing, size_t column, struct bytes text)
 
 void listing_yes_no(struct listing *listing, size_t column, bool value)
 {
-	ASSERT(listing->columns[column].kind == COLUMN_YES_NO);
+	ASSERT(is_yes_no(listing->columns[column].kind));
 	listing_text(listing, column, bytes_of_text(value ? "yes" : "no"));
 }
 
@@ -330,7 +335,7 @@ static void print_json_row(struct listing *listing)
 		} else {
 			json_put_raw(&row, column->name, buffer_bytes(cell));
 		}
-		if (column->kind == COLUMN_YES_NO) {
+		if (is_yes_no(column->kind)) {
 			snprintf(flag, sizeof flag, "is_%s", column->name);
 			json_put_raw(&row, flag, bytes_of_text(boolean_of(cell)));
 		}

@@ -35,6 +35,7 @@ enum column_kind {
 	COLUMN_EXTRA_TEXT,
 	COLUMN_EXTRA_NUMBER,
 	COLUMN_EXTRA_ID,
+	COLUMN_EXTRA_YES_NO,
 	/* In json; in the other forms only if -o names them. */
 	COLUMN_DETAIL_TEXT,
 	COLUMN_DETAIL_TEXTS,

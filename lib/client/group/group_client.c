@@ -850,7 +850,7 @@ void group_client_note_request(struct group_client *client, const struct client_
 	if (!list_is_empty(&client->calls[CALL_PINNED]) || client->session.pending > 0)
 		return;
 	if (request->kind != REQUEST_HISTORIES)
-		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
+		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN || request->has_effect;
 	client->delivery = request->is_idempotent || is_linearizable_read ? DELIVERY_MOVABLE : DELIVERY_PINNED;
 	client->kind = request->kind;
 	client->snapshot = request->snapshot;

@@ -114,6 +114,7 @@ struct group_call {
 	struct list place;
 	uint64_t ticket;
 	size_t sends;                    /* after several, the result may be that of a duplicate */
+	size_t refusals;                 /* of these: the sends that certainly had no effect */
 	struct client_fact result;
 };
 

@@ -100,6 +100,12 @@ static struct group_call *find_call(const struct group_client *client, uint64_t 
 	return NULL;
 }
 
+static bool is_refusal(enum error reason)
+{
+	return reason == ERROR_BUSY || reason == ERROR_NOT_LEADER || reason == ERROR_FROZEN || reason == ERROR_NOT_ALLOWED ||
+		reason == ERROR_NO_PERMISSION || reason == ERROR_OLDER_MEMBER;
+}
+
 bool group_client_on_call_result(struct group_client *client, const struct client_fact *fact)
 {
 	struct group_call *call = find_call(client, fact->ticket);
@@ -107,6 +113,7 @@ bool group_client_on_call_result(struct group_client *client, const struct clien
 	if (!call)
 		return false;
 	set_result(call, fact);
+	call->refusals += is_refusal(fact->reason);
 	if (group_client_lacks_memory(client, fact->reason))
 		client->reroutes = 0; /* the calls behind it need a new session, although no member has failed */
 	if (fact->reason == ERROR_INDETERMINATE && call->request.is_idempotent)
@@ -159,6 +166,12 @@ struct client_fact group_client_end_call(struct group_client *client, struct gro
 	if (call->state != CALL_DONE) {
 		abandon(client, call);
 		client->calls_due = 0; /* other calls may have waited for this one */
+	}
+	/* The refusal of one copy says nothing about an earlier one. No copy has an effect before the end of the upgrade. */
+	if (call->request.has_effect && call->sends > call->refusals && call->result.reason != OK &&
+		call->result.reason != ERROR_OLDER_MEMBER) {
+		call->result.reason = ERROR_INDETERMINATE;
+		client->has_unknown_write = true;
 	}
 	list_remove(&call->place);
 	return call->result;

@@ -9,7 +9,7 @@
 
 #include "node/node.h"
 #include "client/publish/spool_journal.h"
-#include "streams/protocol/abandoned.h"
+#include "streams/protocol/outcome.h"
 
 /* The phase only advances. */
 enum spool_phase {

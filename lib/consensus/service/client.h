@@ -140,6 +140,7 @@ struct client_request {
 	bool is_chained;                     /* PROPOSE outside a unit: refused if an earlier chained one on the link was */
 	bool is_idempotent;                  /* it may be executed twice; only for the client's own retries, and not sent */
 	bool is_resendable;                  /* PROPOSE: the caller awaits the result across failovers; not sent */
+	bool has_effect;                     /* an idempotent QUERY that counts as a write (stream_request.h); not sent */
 	bool is_staged;                      /* PROPOSE: sent as STAGE, which has no other fields */
 	struct session_seal seal;            /* SEAL; all zero: the staged commands are withdrawn */
 	uint64_t position;                   /* QUERY: awaited. FOLLOW: the first one; 0: from now on */

@@ -153,6 +153,7 @@ struct hosted {
 	char *target_kind, *target_name;     /* see struct group_permit; NULL: not set */
 	bool (*needs_read)(struct bytes query);
 	bool (*needs_work)(struct bytes command);
+	bool (*is_work_query)(struct bytes query);
 	bool (*allows_command)(const struct host_certificate *certificate, struct bytes command);
 	bool (*is_member_command)(struct bytes command);
 	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);

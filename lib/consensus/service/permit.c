@@ -55,6 +55,8 @@ bool permit_allows_request(const struct served *served, const struct client_requ
 		return served->hosted->allows_command(served->link->link.certificate, request->bytes);
 	if (served->may_serve)
 		return true;
+	if (request->kind == REQUEST_QUERY && served->hosted->is_work_query && served->hosted->is_work_query(request->bytes))
+		return permit_allows(served->hosted, served->link, ACCESS_WORK);
 	if (request->kind == REQUEST_QUERY && served->hosted->needs_read && served->hosted->needs_read(request->bytes))
 		return permit_allows(served->hosted, served->link, ACCESS_READ);
 	if (request->kind == REQUEST_PROPOSE && served->hosted->needs_work && served->hosted->needs_work(request->bytes))
@@ -105,6 +107,7 @@ void permit_set(struct groups *groups, const struct id *group, const struct grou
 	hosted->note_sender = permit->note_sender;
 	hosted->needs_read = permit->needs_read;
 	hosted->needs_work = permit->needs_work;
+	hosted->is_work_query = permit->is_work_query;
 	hosted->allows_command = permit->allows_command;
 }
 

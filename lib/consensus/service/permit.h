@@ -3,6 +3,7 @@
  *
  *     any     to connect as a client; QUERY, STATUS, HEALTH, HISTORIES and FOLLOW
  *     read    some queries of a stream, where `write` does not include `read`
+ *     work    the commands and queries of a stream that change a consumer group
  *     write   PROPOSE
  *     serve   to be a member; every other request; commands that only members may propose
  *
@@ -23,6 +24,7 @@ struct group_permit {
 	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);
 	bool (*needs_read)(struct bytes query);             /* NULL: every client that can connect may send every query */
 	bool (*needs_work)(struct bytes command);           /* takes precedence over is_member_command; may be NULL */
+	bool (*is_work_query)(struct bytes query);          /* it needs `work`; may be NULL */
 	/*
 	 * Replaces all rules for PROPOSE: returns whether a client with this certificate may propose the command. It is
 	 * also called without a certificate, so that it can reserve commands for members. May be NULL.

@@ -76,20 +76,20 @@ static void add_content(struct account *account, struct open_record *record)
 		key_queues_add(&account->keys, group_mode_key(&account->mode, content), record);
 }
 
-struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded)
+static struct open_record *open_before(struct account *account, struct list *next, uint64_t offset, struct bytes encoded)
 {
 	size_t inline_size = encoded.size <= LEDGER_INLINE_MAX ? encoded.size : 0;
 	struct open_record *record = memory_new(sizeof *record + inline_size);
 
 	ASSERT(account->is_group && account->open_count < LEDGER_OPEN_MAX);
-	ASSERT(account->open_count == 0 || open_record_of(account->open.prev)->offset < offset);
+	ASSERT(next->prev == &account->open || open_record_of(next->prev)->offset < offset);
 	record->offset = offset;
 	record->is_marked = offset < account->exposed;
 	if (inline_size > 0)
 		memmove(record->own, encoded.data, inline_size); /* GCC turns a bounded memcpy into a slow `rep movs` */
 	record->encoded = bytes_of(record->own, inline_size);
 	list_init(&record->queue);
-	list_append(&account->open, &record->place);
+	list_append(next, &record->place);
 	account->open_count++;
 	account->inline_bytes += inline_size;
 	if (inline_size < encoded.size)
@@ -97,6 +97,19 @@ struct open_record *account_open(struct account *account, uint64_t offset, struc
 	else
 		add_content(account, record);
 	return record;
+}
+
+struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded)
+{
+	return open_before(account, &account->open, offset, encoded);
+}
+
+struct open_record *account_open_before(struct account *account, struct list *next, uint64_t offset)
+{
+	ASSERT(next == &account->open || offset < open_record_of(next)->offset);
+	if (offset < account->first)
+		account->first = offset;
+	return open_before(account, next, offset, bytes_of(NULL, 0));
 }
 
 void account_load(struct account *account, struct open_record *record, struct bytes encoded)

@@ -187,6 +187,8 @@ uint64_t account_backlog(const struct account *account, uint64_t next); /* its u
 
 /* Opens a record above all open ones. encoded: copied; it may be empty. */
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
+/* Opens a record without a copy before `next`, which is the node of a higher one, or account->open. */
+struct open_record *account_open_before(struct account *account, struct list *next, uint64_t offset);
 void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
 /* Frees `loaded`. The record keeps its size, its key and its queue, and needs account_load before it is delivered. */
 void account_drop_copy(struct account *account, struct open_record *record);

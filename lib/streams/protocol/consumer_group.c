@@ -127,6 +127,7 @@ static void crew_free(struct crew *crew)
 	checkpoint_records_fini(&crew->commit.failed);
 	buffer_fini(&crew->commit.errors);
 	buffer_fini(&crew->commit.receipts);
+	queue_fini(&crew->commit.results);
 	record_cursor_fini(&crew->fresh);
 	memory_claim_fini(&crew->fixed_claim);
 	memory_claim_fini(&crew->records_claim);
@@ -214,6 +215,7 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 		if (record->holder != 0 && !crew_is_ordered(crew))
 			crew->reclaim_until = now + RECLAIM_WITHIN;
 	}
+	crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
 	crew_leases_restore(crew, now);
 	await_members(crew, now);
 	return crew;
@@ -343,6 +345,8 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	if (how->has_parted)
 		crew_take(worker, now, how->given);
 	left = worker->held_count;
+	if (left > 0 && !how->has_parted)
+		crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
 	crew_lease_leave(worker, how);
 	crew_take_back(worker, now, how);
 	outcome_count_departure(worker, how);
@@ -354,7 +358,7 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 
 /* ---- operator commands ---- */
 
-static void disconnect_members(struct crew *crew, msec now, struct outbox *out)
+void crew_disconnect_members(struct crew *crew, msec now, struct outbox *out)
 {
 	while (!list_is_empty(&crew->members))
 		subscription_close(crew_member_of(crew->members.prev), now,
@@ -370,7 +374,7 @@ bool producer_change_group(struct streams *streams, msec now, struct producer *p
 	ASSERT(producer->streams == streams && producer->options.keep > 0);
 	if (crew == NULL)
 		return false;
-	disconnect_members(crew, now, out);
+	crew_disconnect_members(crew, now, out);
 	if (change->deletes) {
 		crew_leases_note_deletion(crew, now);
 		crew_delete(crew);

@@ -618,6 +618,7 @@ bool crew_hear(struct subscription *worker, msec now, const struct stream_messag
 	if (done->outcome == TASK_DONE) {
 		group_delay_acknowledge(&worker->account->delay, record->assigned_at);
 		breaker_succeed(&worker->breaker);
+		worker->crew->finished++;
 		worker->retry_due = 0;
 	}
 	if (done->outcome == TASK_DONE && worker->producer->options.wants_answers)
@@ -640,6 +641,7 @@ static msec finish_given(struct subscription *worker, struct given_count given)
 		struct open_record *record = crew_record_of(worker->held.next);
 
 		assigned_at = record->assigned_at;
+		worker->crew->finished++;
 		release(worker, record);
 		group_delay_acknowledge(&worker->account->delay, record->assigned_at);
 		account_finish(worker->account, record);

@@ -59,12 +59,12 @@ void crew_wake(struct crew *crew, msec now)
 		end_wait(crew, record);
 }
 
-uint64_t crew_end_waits(struct crew *crew, struct range offsets)
+uint64_t crew_end_waits(struct crew *crew, const struct group_operation *operation)
 {
 	uint64_t count = 0;
 
 	LIST_EACH_OF_SAFE (struct open_record, record, place, &crew->account->open) {
-		if (open_record_waits(record) && record->offset >= offsets.first && record->offset < offsets.end) {
+		if (open_record_waits(record) && group_operation_selects(operation, record->offset)) {
 			end_wait(crew, record);
 			count++;
 		}

@@ -165,8 +165,10 @@ static void finish_carried(const struct subscription *worker, uint64_t offset)
 
 		if (record->offset < offset)
 			continue;
-		if (record->offset == offset && record->holder == worker->key && !record->is_held)
+		if (record->offset == offset && record->holder == worker->key && !record->is_held) {
+			worker->crew->finished++;
 			account_finish(worker->account, record);
+		}
 		return;
 	}
 }
@@ -266,6 +268,15 @@ bool crew_leases_are_known(const struct crew *crew)
 		if (!((const struct lessee *)crew->lessees.slot[i].value)->has_reported)
 			return false;
 	return true;
+}
+
+uint64_t crew_leases_count_running(const struct crew *crew)
+{
+	uint64_t count = 0;
+
+	TABLE_EACH (const struct lessee, lessee, &crew->lessees)
+		count += lessee->has_reported ? lessee->keys.count - lessee->keys.first : 1;
+	return count;
 }
 
 bool crew_lease_allows(const struct subscription *worker, msec now)

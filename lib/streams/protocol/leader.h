@@ -13,7 +13,7 @@
 #define STREAMS_LEADER_H
 
 #include "core/base/memory_account.h"
-#include "streams/ledger/checkpoint.h"
+#include "streams/ledger/group_operation.h"
 #include "streams/protocol/streams.h"
 
 #define CHECKPOINT_EVERY 250 /* msec */
@@ -54,6 +54,15 @@ bool leader_on_checkpoint(struct producer *producer, msec now, const struct stor
 typedef void checkpoint_sink(void *self, const struct stored_group *group, uint64_t expected);
 /* Proposes the checkpoints that are due. Call it in every turn, and at the time that it returns. */
 msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink *put, void *self, struct outbox *out);
+
+/*
+ * Performs an operation, unless the group has its receipt. Returns false if there is no such group.
+ * The result follows after the commit. It is lost if the group is replaced first, or if too many results wait.
+ */
+bool leader_operate(struct producer *producer, msec now, uint64_t request, const struct group_operation *operation,
+	struct outbox *out);
+typedef void result_sink(void *self, uint64_t request, const struct group_result *result); /* must not call the producer */
+void leader_report_results(struct producer *producer, msec now, result_sink *report, void *self); /* after each commit */
 
 bool leader_is_busy(const struct producer *producer); /* records are in flight, or acknowledgements are not committed */
 

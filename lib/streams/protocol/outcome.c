@@ -1,7 +1,6 @@
 /* outcome.c - see outcome.h. */
 #include "streams/protocol/outcome.h"
 
-#include "streams/protocol/abandoned.h"
 #include "streams/protocol/streams_internal.h"
 #include "core/base/minmax.h"
 
@@ -196,6 +195,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.kept = account_kept(account),
 		.first_needed = account_first_needed(account),
 		.is_paused = crew_is_paused(crew),
+		.finished = crew->finished,
 		.is_on_hold = account->is_on_hold,
 		.waiting = account->waiting.count,
 		.lost = account->lost,
@@ -295,4 +295,18 @@ struct stream_backlog producer_backlog(const struct producer *producer, msec now
 		if (backlog.records >= largest.records)
 			largest = (struct stream_backlog){backlog.records, backlog.bytes};
 	return largest;
+}
+
+struct range producer_abandoned(const struct producer *producer)
+{
+	uint64_t lowest = ledger_lowest(&producer->ledger, PRESENCE_ABSENT);
+
+	if (lowest == UINT64_MAX)
+		return (struct range){0, 0};
+	struct ranges unfinished = {.range = NULL};
+	ledger_unfinished(&producer->ledger, &unfinished);
+	ranges_remove(&unfinished, lowest, UINT64_MAX);
+	struct range first = unfinished.count > 0 ? unfinished.range[0] : (struct range){0, 0};
+	ranges_fini(&unfinished);
+	return first;
 }

@@ -4,6 +4,7 @@
 #ifndef STREAMS_OUTCOME_H
 #define STREAMS_OUTCOME_H
 
+#include "streams/ledger/ranges.h"
 #include "streams/protocol/producer.h"
 
 enum stream_verdict {
@@ -51,5 +52,11 @@ struct stream_backlog {
 	uint64_t bytes;
 };
 struct stream_backlog producer_backlog(const struct producer *producer, msec now);
+
+/*
+ * The oldest unfinished records that all remaining readers started after; {0, 0}: none, or no reader. A spool never deletes an
+ * unfinished record or a later one, so they can fill the disk although no reader has a backlog.
+ */
+struct range producer_abandoned(const struct producer *producer);
 
 #endif

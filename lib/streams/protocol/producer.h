@@ -198,6 +198,7 @@ struct group_backlog {
 	bool is_paused;                    /* an ordered group has lost records, and delivers none until that is dismissed */
 	bool is_on_hold;                   /* an operator has paused it */
 	uint64_t waiting;                  /* of `records`: those that wait for their next attempt */
+	uint64_t finished;                 /* records acknowledged at this producer, or at this leader in its term */
 	uint64_t members;                  /* connected now */
 	struct group_delay delay;
 	struct id awaited;                 /* the consumer of DELAY_SLOW_CONSUMER */

@@ -15,7 +15,6 @@
 #include "streams/protocol/streams_internal.h"
 
 #include "core/base/minmax.h"
-#include "streams/protocol/abandoned.h"
 
 bool start_offset_is_sole(const struct subscription *subscription)
 {

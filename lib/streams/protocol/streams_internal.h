@@ -22,7 +22,7 @@
 #include "core/base/rng.h"
 #include "core/base/table.h"
 #include "streams/protocol/backlog.h"
-#include "streams/ledger/checkpoint.h"
+#include "streams/ledger/group_operation.h"
 #include "streams/ledger/ledger.h"
 #include "streams/ledger/member_credit.h"
 #include "streams/records/field_survey.h"
@@ -545,6 +545,8 @@ struct crew_commit {
 	struct buffer receipts;                /* as in struct group_checkpoint */
 	uint64_t edits;                        /* calls of crew_note_edit */
 	uint64_t next_edits, committed_edits;  /* of these: in the last checkpoint taken, and in the committed one */
+	struct queue results;                  /* of operations that wait for their commit; see leader_operations.c */
+	msec holders_until;                    /* until then, a member without a link may still process its records */
 };
 
 struct crew {
@@ -574,6 +576,7 @@ struct crew {
 	struct list members;                   /* struct subscription */
 	size_t workers;                        /* their number */
 	size_t held;                           /* records, by all workers */
+	uint64_t finished;                     /* records that members have acknowledged since it was created or restored */
 	uint64_t turns;                        /* messages with records so far */
 	struct pace pace;
 	msec reclaim_until;                    /* after a restart, delivery waits this long for members that held records */
@@ -641,6 +644,7 @@ bool crew_can_be_stored(const struct producer *producer, const struct wish *wish
 void crew_join(struct subscription *worker, msec now, const struct wish *wish);
 /* Its subscription ends. Returns how many records it gives back. */
 uint64_t crew_leave(struct subscription *worker, msec now, const struct departure *how);
+void crew_disconnect_members(struct crew *crew, msec now, struct outbox *out); /* they connect again */
 void crew_tick(struct crew *crew, msec now, struct outbox *out);
 void crews_arm(struct producer *producer, msec now);           /* as readers_arm */
 void crews_give_up(struct producer *producer);                 /* stops waiting for groups without members */
@@ -694,7 +698,7 @@ struct retry_policy crew_policy(const struct crew *crew);      /* without unset 
 void crew_delay(struct crew *crew, msec now, struct open_record *record, msec delay); /* its next attempt */
 void crew_restore_delay(struct crew *crew, msec now, struct open_record *record); /* from its due_date */
 void crew_wake(struct crew *crew, msec now);                   /* makes the waiting records ready that are due */
-uint64_t crew_end_waits(struct crew *crew, struct range offsets); /* likewise before their time; returns their number */
+uint64_t crew_end_waits(struct crew *crew, const struct group_operation *operation); /* likewise before their time; returns their number */
 void crew_block(struct crew *crew, struct open_record *record); /* it is in no list */
 struct group_standing crew_standing(const struct crew *crew);  /* of an ordered group */
 /* Until when a new member with one slot must wait, to get the record at which its predecessor has stopped; 0: it need not. */
@@ -712,6 +716,7 @@ void crew_leases_expire(struct crew *crew, msec now);          /* those of membe
 void crew_leases_close_silent(struct crew *crew, msec now, struct outbox *out);
 msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out); /* returns the next deadline of any lease */
 bool crew_leases_are_known(const struct crew *crew);           /* every key that may still run is locked */
+uint64_t crew_leases_count_running(const struct crew *crew);   /* outside `held`; 1 for a lessee that has not reported */
 bool crew_lease_allows(const struct subscription *worker, msec now); /* a new record */
 
 /* ---- replicated streams: leader.c, leader_groups.c ---- */

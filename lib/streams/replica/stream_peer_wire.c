@@ -24,6 +24,9 @@ void stream_peer_encode(const struct stream_peer_message *message, struct buffer
 		stream_retention_put(out, message->status.retention);
 	} else if (message->kind == STREAM_PEER_PAGE) {
 		cbor_put_bytes(out, message->page);
+	} else if (message->kind >= STREAM_PEER_REQUEST) {
+		cbor_put_uint(out, message->number);
+		cbor_put_bytes(out, message->page);
 	} else {
 		cbor_put_uint(out, message->offset);
 		cbor_put_uint(out, message->number);
@@ -36,7 +39,7 @@ enum error stream_peer_decode(struct bytes encoded, struct stream_peer_message *
 	struct cbor in;
 
 	size_t count = cbor_init_list(&in, encoded, STATUS_ITEMS);
-	read.kind = (enum stream_peer_kind)cbor_uint_up_to(&in, STREAM_PEER_VERIFIED);
+	read.kind = (enum stream_peer_kind)cbor_uint_up_to(&in, STREAM_PEER_REPLY);
 	if (read.kind < STREAM_PEER_STATUS || count != item_count(read.kind))
 		return ERROR_MALFORMED;
 	if (read.kind == STREAM_PEER_STATUS) {
@@ -48,6 +51,9 @@ enum error stream_peer_decode(struct bytes encoded, struct stream_peer_message *
 		read.status.is_copying = cbor_bool(&in);
 		read.status.retention = stream_retention_get(&in);
 	} else if (read.kind == STREAM_PEER_PAGE) {
+		read.page = cbor_bytes(&in);
+	} else if (read.kind >= STREAM_PEER_REQUEST) {
+		read.number = cbor_uint(&in);
 		read.page = cbor_bytes(&in);
 	} else {
 		read.offset = cbor_uint_up_to(&in, STREAM_NUMBER_MAX - 1);

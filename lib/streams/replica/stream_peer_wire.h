@@ -9,6 +9,8 @@
  *      [6 LOST, offset, number]        like MISSING, and every voter has told the sender the same
  *      [7 VERIFY, 0, number]           requests one scan of the whole journal for each new number
  *      [8 VERIFIED, 0, number]         that scan and its repairs are done
+ *      [9 REQUEST, number, page]       to the leader: the id and the body of a request (stream_request.h)
+ *      [10 REPLY, number, page]        its id and the reply; empty: the outcome is unknown
  */
 #ifndef REPLICATED_STREAM_PEER_WIRE_H
 #define REPLICATED_STREAM_PEER_WIRE_H
@@ -23,7 +25,9 @@ enum stream_peer_kind {
 	STREAM_PEER_DECLINED,
 	STREAM_PEER_LOST,
 	STREAM_PEER_VERIFY,
-	STREAM_PEER_VERIFIED
+	STREAM_PEER_VERIFIED,
+	STREAM_PEER_REQUEST,
+	STREAM_PEER_REPLY
 };
 
 struct stream_peer_status {

@@ -10,6 +10,7 @@
 #include "core/wire/cbor.h"
 
 #define FLUSH_DELAY 1000 /* msec */
+#define CONTROL_BYTES_MAX (4u * KIB) /* of a request or a reply; a larger one must not delay heartbeats */
 #define FLUSH_BYTES (2u * MIB)
 #define BACKLOG_MIN (2 * (uint64_t)FLUSH_BYTES) /* under any memory limit */
 
@@ -59,18 +60,18 @@ void stream_replica_learn(struct stream_replica *replica, struct range retained)
 
 void stream_replica_send(struct stream_replica *replica, const struct id *peer, const struct stream_peer_message *message)
 {
+	bool is_bulk = message->kind == STREAM_PEER_PAGE || message->page.size > CONTROL_BYTES_MAX;
 	struct buffer encoded = {0};
 
 	stream_peer_encode(message, &encoded);
 	if (message->kind == STREAM_PEER_STATUS)
 		group_annex_send_status(replica->options.group, peer, buffer_bytes(&encoded));
 	else
-		group_annex_send(replica->options.group, peer, message->kind == STREAM_PEER_PAGE ? LANE_BULK : LANE_CONTROL,
-			buffer_bytes(&encoded));
+		group_annex_send(replica->options.group, peer, is_bulk ? LANE_BULK : LANE_CONTROL, buffer_bytes(&encoded));
 	buffer_fini(&encoded);
 }
 
-static void emit(struct stream_replica *replica, struct stream_event event)
+void stream_replica_emit(struct stream_replica *replica, struct stream_event event)
 {
 	*(struct stream_event *)queue_put(&replica->events, sizeof event) = event;
 }
@@ -78,7 +79,8 @@ static void emit(struct stream_replica *replica, struct stream_event event)
 static void serve_in_term(struct stream_replica *replica, uint64_t term)
 {
 	if (term != replica->served_term)
-		emit(replica, (struct stream_event){.kind = term != 0 ? STREAM_EVENT_LEAD : STREAM_EVENT_FOLLOW, .term = term});
+		stream_replica_emit(replica,
+			(struct stream_event){.kind = term != 0 ? STREAM_EVENT_LEAD : STREAM_EVENT_FOLLOW, .term = term});
 	replica->served_term = term;
 }
 
@@ -171,7 +173,7 @@ static void add_to_backlog(struct stream_replica *replica, const struct stream_c
 	*(struct unsynced_batch *)queue_put(&replica->backlog, sizeof added) = added;
 	replica->backlog_bytes += blob_size(added.page);
 	if (replica->served_term != 0)
-		emit(replica, (struct stream_event){.kind = STREAM_EVENT_BATCH, .bytes = blob_keep(added.page)});
+		stream_replica_emit(replica, (struct stream_event){.kind = STREAM_EVENT_BATCH, .bytes = blob_keep(added.page)});
 }
 
 static void release_backlog(struct stream_replica *replica, uint64_t end)
@@ -246,9 +248,10 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 	if (result.added > 0)
 		add_to_backlog(replica, &command, (struct range){result.next - result.added, result.next});
 	if (replica->served_term != 0 && command.kind == STREAM_PUT_GROUP)
-		emit(replica, (struct stream_event){.kind = STREAM_EVENT_GROUP, .bytes = blob_copy(encoded)});
+		stream_replica_emit(replica, (struct stream_event){.kind = STREAM_EVENT_GROUP, .bytes = blob_copy(encoded)});
 	if (replica->served_term != 0 && stream_command_may_delete(&command))
-		emit(replica, (struct stream_event){.kind = STREAM_EVENT_TRIM, .range = {result.first, result.next}});
+		stream_replica_emit(replica,
+			(struct stream_event){.kind = STREAM_EVENT_TRIM, .range = {result.first, result.next}});
 }
 
 static uint64_t on_snapshot(void *self)
@@ -321,6 +324,11 @@ static enum error on_message(void *self, msec now, const struct id *peer, struct
 
 	if (stream_peer_decode(encoded, &message) != OK)
 		return ERROR_MALFORMED;
+	replica->needs_turn = true;
+	if (message.kind == STREAM_PEER_REQUEST || message.kind == STREAM_PEER_REPLY) {
+		stream_requests_on_message(replica, now, peer, &message);
+		return OK;
+	}
 	stream_compare_on_message(replica, now, peer, &message);
 	if (message.kind == STREAM_PEER_STATUS)
 		stream_voters_on_status(replica, now, peer, &message.status);
@@ -328,7 +336,6 @@ static enum error on_message(void *self, msec now, const struct id *peer, struct
 		stream_voters_on_verify(replica, peer, &message);
 	else
 		stream_fetch_on_message(replica, peer, &message);
-	replica->needs_turn = true;
 	return OK;
 }
 
@@ -336,6 +343,8 @@ static bool answers(struct bytes encoded)
 {
 	struct stream_query query;
 
+	if (stream_request_is(encoded))
+		return true;
 	return stream_query_decode(encoded, &query) == OK &&
 		(query.kind == STREAM_QUERY_OFFSET_AT || query.kind == STREAM_QUERY_RECORDS);
 }
@@ -455,9 +464,11 @@ static void apply_deletions(struct stream_replica *replica)
 static void finish_read(struct stream_replica *replica, const struct record_fetch *fetch)
 {
 	if (fetch->page.size > 0)
-		emit(replica, (struct stream_event){.kind = STREAM_EVENT_PAGE, .bytes = blob_copy(buffer_bytes(&fetch->page))});
+		stream_replica_emit(replica,
+			(struct stream_event){.kind = STREAM_EVENT_PAGE, .bytes = blob_copy(buffer_bytes(&fetch->page))});
 	else if (fetch->outcome == FETCH_MISSING)
-		emit(replica, (struct stream_event){.kind = STREAM_EVENT_LOST, .range = {fetch->offset, fetch->end}});
+		stream_replica_emit(replica,
+			(struct stream_event){.kind = STREAM_EVENT_LOST, .range = {fetch->offset, fetch->end}});
 }
 
 static void finish_query(struct stream_replica *replica, const struct record_fetch *fetch)
@@ -522,6 +533,7 @@ struct stream_replica *stream_replica_new(const struct stream_replica_options *o
 	if (options->flush_delay == 0)
 		replica->options.flush_delay = FLUSH_DELAY;
 	list_init(&replica->fetches);
+	list_init(&replica->requests);
 	stream_repair_restart(replica);
 	group_annex_attach(options->group, &ops, replica);
 	stream_clock_load(replica);
@@ -537,6 +549,7 @@ void stream_replica_free(struct stream_replica *replica)
 	if (!replica)
 		return;
 	forget_records(replica);
+	stream_requests_fini(replica);
 	while (stream_replica_next_event(replica, &event))
 		blob_drop(event.bytes);
 	queue_fini(&replica->events);
@@ -565,6 +578,7 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall)
 	bool is_open = replica->gate.intake != STREAM_IS_STARTING && id_is_zero(&stream_replica_summary(replica)->backup);
 
 	serve_in_term(replica, is_open ? group_annex_view(replica->options.group).lead_term : 0);
+	stream_requests_turn(replica);
 }
 
 msec stream_replica_deadline(const struct stream_replica *replica)
@@ -576,7 +590,7 @@ msec stream_replica_deadline(const struct stream_replica *replica)
 	due = msec_min(due, stream_compare_deadline(replica));
 	if (replica->propose_at > replica->now)
 		due = msec_min(due, replica->propose_at);
-	due = msec_min(due, stream_tail_deadline(replica));
+	due = msec_min(due, msec_min(stream_tail_deadline(replica), stream_requests_deadline(replica)));
 	return msec_min(due, msec_min(stream_fetch_deadline(replica), stream_repair_deadline(replica)));
 }
 
@@ -590,6 +604,7 @@ bool stream_replica_awaits_memory(const struct stream_replica *replica)
 
 void stream_replica_on_fact(struct stream_replica *replica, msec now, const struct group_fact *fact)
 {
+	struct stream_request request;
 	struct stream_query query;
 
 	replica->needs_turn = true;
@@ -597,6 +612,8 @@ void stream_replica_on_fact(struct stream_replica *replica, msec now, const stru
 		replica->is_proposing = false;
 	if (fact->kind == GROUP_QUESTION && stream_query_decode(blob_bytes(fact->bytes), &query) == OK)
 		answer_query(replica, now, fact->ticket, &query);
+	else if (fact->kind == GROUP_QUESTION && stream_request_decode(blob_bytes(fact->bytes), &request) == OK)
+		stream_requests_on_query(replica, now, fact->ticket, &request);
 }
 
 bool stream_replica_next_event(struct stream_replica *replica, struct stream_event *out)

@@ -50,18 +50,21 @@ enum stream_event_kind {
 	STREAM_EVENT_GROUP, /* bytes: a STREAM_PUT_GROUP that was applied */
 	STREAM_EVENT_FOLLOW, /* it may no longer serve */
 	STREAM_EVENT_PAGE, /* bytes: a page that starts at the offset of a read */
-	STREAM_EVENT_LOST /* range: starts at the offset of a read; no voter has these records */
+	STREAM_EVENT_LOST, /* range: starts at the offset of a read; no voter has these records */
+	STREAM_EVENT_REQUEST /* request, bytes: the id and the body of a stream_request.h; only while it serves */
 };
 
 struct stream_event {
 	enum stream_event_kind kind;
-	uint64_t term;
+	uint64_t term, request;
 	struct range range;
 	struct blob *bytes; /* the caller drops it; may be NULL */
 };
 
 /* Take all events after each stream_replica_turn, before the group's next turn. */
 bool stream_replica_next_event(struct stream_replica *replica, struct stream_event *out);
+/* Answers every copy of a request that still waits. reply: borrowed; empty: the client must resend it. */
+void stream_replica_reply(struct stream_replica *replica, msec now, uint64_t request, struct bytes reply);
 /* Requests a committed record. No event follows if it was deleted, or if no replica that is up has it. */
 void stream_replica_read(struct stream_replica *replica, uint64_t offset);
 /* See STREAM_QUERY_OFFSET_AT. date: 0 for none. With a date, the result can be STREAM_OFFSET_UNKNOWN. */

@@ -20,6 +20,7 @@
 #include "streams/replica/copy_pace.h"
 #include "streams/replica/stream_peer_wire.h"
 #include "streams/replica/stream_replica.h"
+#include "streams/replica/stream_request.h"
 
 #define FETCH_BULK (3u * MIB + 512 * KIB) /* bytes; the page must fit in a frame */
 
@@ -127,6 +128,9 @@ struct stream_replica {
 	msec observed_at, observe_at; /* the last observation, and the earliest next one */
 	msec ignored_step; /* see stream_replica_status */
 
+	struct list requests; /* see stream_replica_requests.c */
+	size_t request_count;
+
 	struct list fetches;
 	size_t fetch_count;
 	struct queue reading; /* struct record_fetch *, in the order of the journal's answers */
@@ -170,6 +174,15 @@ uint64_t stream_replica_proven_end(const struct stream_replica *replica);
 uint64_t stream_replica_proven_first(const struct stream_replica *replica);
 void stream_replica_learn(struct stream_replica *replica, struct range retained);
 void stream_replica_send(struct stream_replica *replica, const struct id *peer, const struct stream_peer_message *message);
+void stream_replica_emit(struct stream_replica *replica, struct stream_event event);
+
+/* stream_replica_requests.c */
+void stream_requests_on_query(struct stream_replica *replica, msec now, uint64_t ticket, const struct stream_request *request);
+void stream_requests_on_message(struct stream_replica *replica, msec now, const struct id *from,
+	const struct stream_peer_message *message);
+void stream_requests_turn(struct stream_replica *replica);
+msec stream_requests_deadline(const struct stream_replica *replica);
+void stream_requests_fini(struct stream_replica *replica);
 
 /* stream_replica_tail.c */
 struct stream_disk_status stream_replica_disk(const struct stream_replica *replica); /* the journal without its tail */

@@ -8,6 +8,7 @@
 #include "consensus/state/settings_wire.h"
 #include "stores/collections/collection.h"
 #include "streams/replica/stream_query.h"
+#include "streams/replica/stream_request.h"
 #include "consensus/service/permit.h"
 #include "consensus/service/unit.h"
 
@@ -118,25 +119,29 @@ static void each_request_to_a_stream_needs_its_verb(void **state)
 	static const char *const permission[] = {"read:stream/s", "write:stream/s", "work:stream/s", "serve:stream/s",
 		"peek:stream/s"};
 	static const struct group_permit permit = {{"stream", "s"}, stream_command_needs_serve,
-		.needs_read = stream_query_needs_read, .needs_work = stream_command_needs_work};
+		.needs_read = stream_query_needs_read, .needs_work = stream_command_needs_work,
+		.is_work_query = stream_request_is};
 	static const struct {
 		unsigned allowed;
 		struct stream_command command;
 		struct stream_query query;
+		struct stream_request to_leader;
 	} rows[] = {{WRITE | SERVE, .command.kind = STREAM_APPEND}, {WORK | SERVE, .command.kind = STREAM_PUT_GROUP},
 		{SERVE, .command = {STREAM_PUT_GROUP, .term = 2}}, {SERVE, .command.kind = STREAM_TRIM},
 		{SERVE, .command.kind = STREAM_RESTORE_BEGIN}, {READ | WRITE | WORK | SERVE, .query.kind = STREAM_QUERY_INFO},
 		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_RECORDS},
 		{WRITE | SERVE, .command.kind = STREAM_APPEND_NUMBERED}, {SERVE, .command.kind = STREAM_SET_MARK},
 		{READ | WRITE | WORK | SERVE, .query.kind = STREAM_QUERY_MARKS},
-		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_ITEMS}};
+		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_ITEMS}, {WORK | SERVE, .to_leader.id = 1}};
 
 	(void)state;
 	for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
-		struct client_request request = {.kind = rows[r].query.kind != 0 ? REQUEST_QUERY : REQUEST_PROPOSE};
+		struct client_request request = {.kind = rows[r].command.kind == 0 ? REQUEST_QUERY : REQUEST_PROPOSE};
 		struct buffer encoded = {0};
 
-		if (request.kind == REQUEST_QUERY)
+		if (rows[r].to_leader.id != 0)
+			stream_request_encode(&rows[r].to_leader, &encoded);
+		else if (request.kind == REQUEST_QUERY)
 			stream_query_encode(&rows[r].query, &encoded);
 		else
 			stream_command_encode(&rows[r].command, &encoded);

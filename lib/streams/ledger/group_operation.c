@@ -1,0 +1,210 @@
+/* group_operation.c - see group_operation.h. */
+#include "streams/ledger/group_operation.h"
+
+#include "core/base/minmax.h"
+#include "core/base/search.h"
+#include "core/wire/cbor.h"
+
+#define OPERATION_FIELDS 9
+#define RESULT_FIELDS 5
+#define RECEIPT_FIELDS 3
+
+static size_t offset_count(const struct group_operation *operation)
+{
+	return operation->offsets.size / sizeof(uint64_t);
+}
+
+static uint64_t offset_at(const struct group_operation *operation, size_t n)
+{
+	return bytes_get_be64(operation->offsets.data + n * sizeof(uint64_t));
+}
+
+bool group_operation_selects(const struct group_operation *operation, uint64_t offset)
+{
+	size_t low = 0, high = offset_count(operation);
+
+	SEARCH_FIRST(low, high, middle, offset_at(operation, middle) < offset);
+	return operation->is_for_all || (low < offset_count(operation) && offset_at(operation, low) == offset);
+}
+
+enum error group_result_error(const struct group_result *result, bool was_resent)
+{
+	if (result->verdict == OPERATION_MALFORMED)
+		return ERROR_MALFORMED;
+	return result->verdict == OPERATION_OUTDATED && was_resent ? ERROR_INDETERMINATE : OK;
+}
+
+/* ---- encodings ---- */
+
+void group_operation_encode(const struct group_operation *operation, struct buffer *out)
+{
+	cbor_put_array(out, OPERATION_FIELDS);
+	cbor_put_uint(out, operation->kind);
+	cbor_put_id(out, &operation->group);
+	cbor_put_uint(out, operation->after);
+	cbor_put_uint(out, operation->offset);
+	cbor_put_bool(out, operation->is_for_all);
+	cbor_put_bytes(out, operation->offsets);
+	cbor_put_uint(out, operation->retry.attempts);
+	cbor_put_int(out, operation->retry.backoff.first);
+	cbor_put_int(out, operation->retry.backoff.last);
+}
+
+static bool has_valid_offsets(const struct group_operation *operation)
+{
+	for (size_t i = 1; i < offset_count(operation); i++)
+		if (offset_at(operation, i - 1) >= offset_at(operation, i))
+			return false;
+	return operation->offsets.size % sizeof(uint64_t) == 0 && offset_count(operation) <= GROUP_OFFSETS_MAX;
+}
+
+static bool is_valid_policy(struct retry_policy retry)
+{
+	return (retry.attempts < UINT32_MAX || retry.attempts == RETRY_UNLIMITED) &&
+		((retry.backoff.first == 0 && retry.backoff.last == 0) || backoff_range_is_valid(retry.backoff));
+}
+
+enum error group_operation_decode(struct bytes encoded, struct group_operation *out)
+{
+	struct group_operation read;
+	struct cbor in;
+
+	cbor_init_array(&in, encoded, OPERATION_FIELDS);
+	read.kind = (enum group_operation_kind)cbor_uint_up_to(&in, OPERATION_REWIND);
+	read.group = cbor_id(&in);
+	read.after = cbor_uint(&in);
+	read.offset = cbor_uint(&in);
+	read.is_for_all = cbor_bool(&in);
+	read.offsets = cbor_bytes(&in);
+	read.retry.attempts = cbor_uint(&in);
+	read.retry.backoff.first = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
+	read.retry.backoff.last = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
+	if (cbor_end(&in) != OK || read.kind < OPERATION_INSPECT || !has_valid_offsets(&read) || !is_valid_policy(read.retry))
+		return ERROR_MALFORMED;
+	*out = read;
+	return OK;
+}
+
+void group_result_encode(const struct group_result *result, struct buffer *out)
+{
+	cbor_put_array(out, RESULT_FIELDS);
+	cbor_put_uint(out, result->verdict);
+	cbor_put_uint(out, result->records);
+	cbor_put_uint(out, result->lost);
+	cbor_put_uint(out, result->running);
+	cbor_put_bool(out, result->is_on_hold);
+}
+
+enum error group_result_decode(struct bytes encoded, struct group_result *out)
+{
+	struct group_result read;
+	struct cbor in;
+
+	cbor_init_array(&in, encoded, RESULT_FIELDS);
+	read.verdict = (enum group_verdict)cbor_uint_up_to(&in, OPERATION_OUTDATED);
+	read.records = cbor_uint(&in);
+	read.lost = cbor_uint(&in);
+	read.running = cbor_uint(&in);
+	read.is_on_hold = cbor_bool(&in);
+	if (cbor_end(&in) != OK)
+		return ERROR_MALFORMED;
+	*out = read;
+	return OK;
+}
+
+/* ---- receipts ---- */
+
+struct receipts {
+	uint64_t count;
+	size_t kept;
+	struct {
+		uint64_t request, records, lost;
+	} receipt[GROUP_RECEIPTS_MAX];
+};
+
+static struct receipts decode_receipts(struct bytes encoded)
+{
+	struct receipts read;
+	struct cbor in;
+
+	read.kept = cbor_init_list(&in, encoded, 1 + RECEIPT_FIELDS * GROUP_RECEIPTS_MAX) / RECEIPT_FIELDS;
+	read.count = cbor_uint_up_to(&in, INT64_MAX);
+	for (size_t i = 0; i < read.kept; i++) {
+		read.receipt[i].request = cbor_uint(&in);
+		read.receipt[i].records = cbor_uint(&in);
+		read.receipt[i].lost = cbor_uint(&in);
+	}
+	return cbor_end(&in) == OK ? read : (struct receipts){.count = 0};
+}
+
+uint64_t group_receipts_count(struct bytes receipts)
+{
+	return decode_receipts(receipts).count;
+}
+
+bool group_receipts_find(struct bytes receipts, uint64_t request, uint64_t after, struct group_result *out)
+{
+	const struct receipts all = decode_receipts(receipts);
+
+	for (size_t i = 0; i < all.kept; i++) {
+		if (all.receipt[i].request == request) {
+			*out = (struct group_result){.records = all.receipt[i].records, .lost = all.receipt[i].lost};
+			return true;
+		}
+	}
+	*out = (struct group_result){.verdict = OPERATION_OUTDATED};
+	return after > all.count || all.count - after > all.kept;
+}
+
+static void put_receipt(struct buffer *out, uint64_t request, uint64_t records, uint64_t lost)
+{
+	cbor_put_uint(out, request);
+	cbor_put_uint(out, records);
+	cbor_put_uint(out, lost);
+}
+
+void group_receipts_add(struct buffer *receipts, uint64_t request, const struct group_result *result)
+{
+	const struct receipts old = decode_receipts(buffer_bytes(receipts));
+	size_t kept = u64_min(old.kept, GROUP_RECEIPTS_MAX - 1);
+
+	buffer_clear(receipts);
+	cbor_put_array(receipts, 1 + RECEIPT_FIELDS * (kept + 1));
+	cbor_put_uint(receipts, old.count + 1);
+	put_receipt(receipts, request, result->records, result->lost);
+	for (size_t i = 0; i < kept; i++)
+		put_receipt(receipts, old.receipt[i].request, old.receipt[i].records, old.receipt[i].lost);
+}
+
+/* ---- until the end of the upgrade ---- */
+
+static uint64_t edit_selected(const struct group_operation *operation, struct group_checkpoint *checkpoint,
+	uint64_t (*edit)(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end))
+{
+	uint64_t count = operation->is_for_all ? edit(checkpoint, 0, UINT64_MAX) : 0;
+
+	for (size_t i = 0; i < offset_count(operation); i++)
+		count += edit(checkpoint, offset_at(operation, i), offset_at(operation, i) + 1);
+	return count;
+}
+
+bool group_operation_edit_stored(const struct group_operation *operation, struct range retained, uint64_t epoch,
+	struct group_checkpoint *checkpoint, struct group_result *out)
+{
+	*out = (struct group_result){.verdict = OPERATION_DONE};
+	checkpoint_expire(checkpoint, retained.first);
+	if (operation->kind == OPERATION_REWIND) {
+		out->records = checkpoint_summarize(checkpoint, retained.first, retained.end).backlog -
+			checkpoint_summarize(checkpoint, operation->offset, retained.end).backlog;
+		checkpoint_rewind(checkpoint, operation->offset, epoch);
+	} else if (operation->kind == OPERATION_RETRY) {
+		out->records = edit_selected(operation, checkpoint, checkpoint_retry);
+	} else if (operation->kind == OPERATION_DISMISS) {
+		out->records = edit_selected(operation, checkpoint, checkpoint_dismiss);
+		out->lost = operation->is_for_all ? checkpoint->lost : 0;
+		checkpoint->lost -= out->lost;
+	} else {
+		return false;
+	}
+	return true;
+}

@@ -1,0 +1,83 @@
+/*
+ * group_operation.h - an operator's change to a consumer group of a replicated stream, and its result. All are CBOR arrays.
+ *
+ *      operation   [kind, group, after, offset, is_for_all, offsets, attempts, first delay, last delay]
+ *      result      [verdict, records, lost, running, is_on_hold]
+ *      receipts    [count, request, records, lost, request, records, lost ...]       the newest first
+ *
+ * A client resends an operation until it has the result. The group's checkpoint has the receipts of its latest operations, so
+ * a copy only repeats the result. A copy whose receipt may have been dropped is refused.
+ */
+#ifndef LEDGER_GROUP_OPERATION_H
+#define LEDGER_GROUP_OPERATION_H
+
+#include "core/base/id.h"
+#include "core/work/retry_policy.h"
+#include "streams/ledger/checkpoint.h"
+#include "streams/ledger/ranges.h"
+
+#define GROUP_RECEIPTS_MAX 16
+#define GROUP_OFFSETS_MAX 65536 /* in one operation */
+
+/* The numbers are on the wire. */
+enum group_operation_kind {
+	OPERATION_INSPECT = 1, /* changes nothing, and leaves no receipt */
+	OPERATION_PAUSE,
+	OPERATION_RESUME,
+	OPERATION_EDIT,
+	OPERATION_RETRY, /* gives failed records all their attempts again */
+	OPERATION_RETRY_NOW, /* ends the delay of waiting records */
+	OPERATION_DISMISS, /* removes failed records; with is_for_all, also the count of lost ones */
+	OPERATION_REWIND
+};
+
+struct group_operation {
+	enum group_operation_kind kind;
+	struct id group;
+	uint64_t after; /* group_receipts_count of a checkpoint that was committed before the first copy was sent */
+	uint64_t offset; /* REWIND */
+	bool is_for_all; /* RETRY, RETRY_NOW and DISMISS; otherwise they apply to `offsets` */
+	struct bytes offsets; /* ascending, as big-endian numbers of 8 bytes; borrowed */
+	struct retry_policy retry; /* EDIT: its unset parts do not change */
+};
+
+enum group_verdict {
+	OPERATION_DONE,
+	OPERATION_NO_GROUP,
+	OPERATION_MALFORMED,
+	OPERATION_OUTDATED /* too many operations have followed `after`. This copy had no effect, but an earlier one may have */
+};
+
+struct group_result {
+	enum group_verdict verdict;
+	uint64_t records; /* that it has changed. REWIND: the unfinished records that it has skipped */
+	uint64_t lost; /* DISMISS */
+	/* These two describe the group when the result is sent. */
+	uint64_t running; /* records that members may be processing */
+	bool is_on_hold;
+};
+
+/* The encoders append. */
+void group_operation_encode(const struct group_operation *operation, struct buffer *out);
+MUST_CHECK enum error group_operation_decode(struct bytes encoded, struct group_operation *out); /* *out borrows */
+void group_result_encode(const struct group_result *result, struct buffer *out);
+MUST_CHECK enum error group_result_decode(struct bytes encoded, struct group_result *out);
+
+/* Returns ERROR_MALFORMED, ERROR_INDETERMINATE, or OK: the operation is done, or has had no effect and may start again. */
+enum error group_result_error(const struct group_result *result, bool was_resent);
+bool group_operation_selects(const struct group_operation *operation, uint64_t offset);
+
+/* Empty or malformed receipts are those of a group without operations. */
+uint64_t group_receipts_count(struct bytes receipts); /* of all operations so far */
+/* Returns false if the request is certainly new. Otherwise *out is its result, or OPERATION_OUTDATED. */
+bool group_receipts_find(struct bytes receipts, uint64_t request, uint64_t after, struct group_result *out);
+void group_receipts_add(struct buffer *receipts, uint64_t request, const struct group_result *result);
+
+/*
+ * Until the end of the upgrade, the leader may be of version 0.7, so a client edits the stored checkpoint instead.
+ * Returns false if that version lacks the operation. epoch: a new random number.
+ */
+bool group_operation_edit_stored(const struct group_operation *operation, struct range retained, uint64_t epoch,
+	struct group_checkpoint *checkpoint, struct group_result *out);
+
+#endif

@@ -117,8 +117,11 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations: {summary: "The collector {{ $labels.group }} of {{ $labels.stream }} finds no producer."}
+  # A hold ('pause') silences the rest. A replica without a leader may have missed the 'resume'.
   - alert: MosaikJobsWaiting
-    expr: max by (store) (mosaik_store_jobs_ready) > 0 and max by (store) (mosaik_store_jobs_running) == 0
+    expr: >
+      max by (store) (mosaik_store_jobs_ready) > 0 and max by (store) (mosaik_store_jobs_running) == 0
+      unless on (store) mosaik_store_on_hold * mosaik_store_online == 1
     for: 10m
     labels: {severity: warning}
     annotations: {summary: "No worker takes the jobs of the queue {{ $labels.store }}."}
@@ -126,11 +129,14 @@ groups:
     expr: >
       max by (store) (mosaik_store_jobs_oldest_age_seconds) > 600
       unless on (store) ALERTS{alertname="MosaikJobsWaiting", alertstate="firing"}
+      unless on (store) mosaik_store_on_hold * mosaik_store_online == 1
     for: 1m
     labels: {severity: warning}
     annotations: {summary: "A job of the queue {{ $labels.store }} has waited for {{ $value | humanizeDuration }}."}
   - alert: MosaikJobsRetrying
-    expr: max by (store) (mosaik_store_jobs_retrying) > 0
+    expr: >
+      max by (store) (mosaik_store_jobs_retrying) > 0
+      unless on (store) mosaik_store_on_hold * mosaik_store_online == 1
     for: 10m
     labels: {severity: warning}
     annotations: {summary: "Jobs of the queue {{ $labels.store }} keep failing."}
@@ -140,6 +146,7 @@ groups:
       max by (stream, group, kind, id) (
         last_over_time(mosaik_backlog_oldest_age_seconds[1m]) unless last_over_time(mosaik_backlog_archive[1m]) == 1
       ) > 600
+      unless on (stream, group) last_over_time(mosaik_backlog_on_hold[1m]) == 1
     labels: {severity: warning}
     annotations: {summary: "A record of {{ $labels.stream }} {{ $labels.group }} has waited for {{ $value | humanizeDuration }}."}
   - alert: MosaikBacklogGrowing
@@ -147,6 +154,7 @@ groups:
       delta(max by (stream, group, kind, id) (mosaik_backlog_records unless mosaik_backlog_archive == 1)[10m:]) > 0
       and max by (stream, group, kind, id) (last_over_time(mosaik_backlog_oldest_age_seconds[1m])) > 60
       unless on (stream, group, kind, id) ALERTS{alertname="MosaikBacklogOld", alertstate="firing"}
+      unless on (stream, group) last_over_time(mosaik_backlog_on_hold[1m]) == 1
     for: 10m
     labels: {severity: warning}
     annotations: {summary: "The backlog of {{ $labels.stream }} {{ $labels.group }} grows."}

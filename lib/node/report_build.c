@@ -230,6 +230,8 @@ static void add_group(struct builder *builder, const struct group *group)
 			.jobs_lost = figures.jobs_lost,
 			.jobs_age = figures.jobs_age,
 			.jobs_retrying = figures.jobs_retrying,
+			.is_on_hold = figures.is_on_hold,
+			.jobs_finished = figures.jobs_finished != STATE_FIGURE_NONE ? figures.jobs_finished : 0,
 			.locks_held = figures.locks_held}};
 	group_status(group, &item.group.status);
 	/* This tells a reader which of two histories does not serve clients. */
@@ -496,6 +498,8 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 					.delay = backlog.delay,
 					.awaited = backlog.awaited,
 					.kept = backlog.kept,
+					.is_on_hold = backlog.is_on_hold,
+					.finished = backlog.finished,
 					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});

@@ -62,6 +62,19 @@ unread_series() {
 	fires '' "${waiting[0]}" mosaik_store_jobs_oldest_age_seconds=30+0x30 mosaik_store_jobs_running=1+0x30
 }
 
+@test "a hold silences the alerts about waiting work, but not those about failures or other queues and groups" {
+	local jobs=(mosaik_store_{jobs_{ready,retrying},online}'{store="a"}=1+0x30' 'mosaik_store_jobs_running{store="a"}=0+0x30'
+		'mosaik_store_jobs_oldest_age_seconds{store="a"}=0+60x30')
+	local records=(mosaik_backlog_{records,oldest_age_seconds}'{stream="s",group="a"}=0+60x30')
+	fires '' "${jobs[@]}" 'mosaik_store_on_hold{store="a"}=1+0x30'
+	fires JobsFailed "${jobs[@]}" mosaik_store_{on_hold,jobs_failed}'{store="a"}=1+0x30'
+	fires 'JobsWaiting JobsRetrying' "${jobs[@]}" 'mosaik_store_on_hold{store="a"}=1+0x10 0+0x20' \
+		mosaik_store_{on_hold,online}'{store="b"}=1+0x30' \
+		'mosaik_store_on_hold{store="a",instance="cut off"}=1+0x30' 'mosaik_store_online{store="a",instance="cut off"}=0+0x30'
+	fires '' "${records[@]}" 'mosaik_backlog_on_hold{stream="s",group="a"}=1+0x30'
+	fires BacklogOld "${records[@]}" 'mosaik_backlog_on_hold{stream="s",group="'{'a"}=0','b"}=1'}+0x30
+}
+
 @test "an election does not restart the time of a backlog's alert" {
 	fires BacklogGrowing 'mosaik_backlog_records{instance="a"}=0+9x25 stale' 'mosaik_backlog_records{instance="b"}=_x26 234+9x4' \
 		'mosaik_backlog_oldest_age_seconds{instance="'{'a"}=90+0x25 stale','b"}=_x26 90+0x4'}

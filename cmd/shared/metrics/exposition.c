@@ -20,6 +20,7 @@ struct exposed {
 	uint64_t uptime;             /* seconds */
 	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.group.status */
 	uint64_t jobs_lost, jobs_retrying, jobs_age; /* the age is in seconds */
+	uint64_t jobs_finished, on_hold;
 	uint64_t memory, quota; /* from the SIZE item of a group */
 	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
 	size_t labels_at, labels_size; /* in the text of all labels; see print_items */
@@ -134,6 +135,8 @@ static const struct metric metrics[] = {
 		FIELD(jobs_lost)},
 	{REPORT_GROUP, "mosaik_store_jobs_oldest_age_seconds", "Time for which the oldest ready job has waited.",
 		FIELD(jobs_age)},
+	{REPORT_GROUP, "mosaik_store_jobs_finished_total", "Jobs that were completed or taken.", FIELD(jobs_finished)},
+	{REPORT_GROUP, "mosaik_store_on_hold", "Whether the queue was paused with pause.", FIELD(on_hold)},
 	{REPORT_GROUP, "mosaik_store_locks_held", "Network-wide locks that have a holder.", FIELD(item.group.locks_held)},
 	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.",
 		FIELD(item.producer.records)},
@@ -157,6 +160,8 @@ static const struct backlog_metric {
 	{"mosaik_backlog_blocked_keys", "Keys of an ordered group that a failed record blocks."},
 	{"mosaik_backlog_no_file", "1 if a pattern of a follower matches no file."},
 	{"mosaik_backlog_no_source", "1 if a collector has found no producer."},
+	{"mosaik_backlog_on_hold", "1 if the group was paused with pause."},
+	{"mosaik_backlog_finished_records_total", "Records that the group has acknowledged at its present producer or leader."},
 };
 
 /* n: an index into backlog_metrics. */
@@ -166,8 +171,10 @@ static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 	bool lacks_source = row->fate == FATE_PRESENT && row->stall == STALL_NO_SOURCE;
 	bool is_stalled = row->fate == FATE_VANISHED || row->fate == FATE_REPLACED ||
 		(backlogs_is_stalled(row) && !lacks_file && !lacks_source);
+	bool is_group = row->kind == BACKLOG_GROUP && !id_is_zero(&row->group);
 	const uint64_t values[] = {row->records, row->bytes, backlogs_oldest_seconds(row), row->in_flight, row->failed,
-		row->lost, is_stalled, row->members, row->is_archive, row->blocked, lacks_file, lacks_source};
+		row->lost, is_stalled, row->members, row->is_archive, row->blocked, lacks_file, lacks_source,
+		is_group ? row->is_on_hold : REPORT_UNKNOWN, is_group ? row->finished : REPORT_UNKNOWN};
 
 	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");
@@ -182,6 +189,8 @@ static struct exposed exposed_group(const struct report_group *group)
 		.jobs_lost = group->has_job_history ? group->jobs_lost : UINT64_MAX,
 		.jobs_retrying = group->has_job_history ? group->jobs_retrying : UINT64_MAX,
 		.jobs_age = group->has_job_history && group->jobs_age != UINT64_MAX ? group->jobs_age / 1000 : UINT64_MAX,
+		.jobs_finished = group->jobs_finished > 0 ? group->jobs_finished : UINT64_MAX,
+		.on_hold = group->has_job_history ? group->is_on_hold : UINT64_MAX,
 		.memory = UINT64_MAX,
 		.quota = UINT64_MAX,
 		.online = status->online,
@@ -321,10 +330,16 @@ static void drop_namesakes(struct exposition *exposition, const struct card *car
 	id_table_fini(&seen);
 }
 
+static const char *type_of(const char *name)
+{
+	size_t size = strlen(name), total = sizeof "_total" - 1;
+
+	return size > total && strcmp(name + size - total, "_total") == 0 ? "counter" : "gauge";
+}
+
 static void print_metric(const struct exposition *exposition, const struct metric *metric, const char *labels, FILE *out)
 {
-	size_t size = strlen(metric->name), total = sizeof "_total" - 1;
-	bool is_counter = size > total && strcmp(metric->name + size - total, "_total") == 0, is_first = true;
+	bool is_first = true;
 	bool is_msec = strstr(metric->name, "_seconds_total") != NULL;
 
 	for (size_t i = 0; i < exposition->count; i++) {
@@ -336,7 +351,7 @@ static void print_metric(const struct exposition *exposition, const struct metri
 			continue;
 		if (is_first)
 			fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metric->name, metric->help, metric->name,
-				is_counter ? "counter" : "gauge");
+				type_of(metric->name));
 		is_first = false;
 		fputs(metric->name, out);
 		fwrite(labels + one->labels_at, 1, one->labels_size, out);
@@ -395,7 +410,7 @@ static void print_backlog_metric(const struct backlogs *backlogs, const struct c
 	const struct backlog_metric *metric = &backlog_metrics[n];
 
 	if (backlogs->count > 0)
-		fprintf(out, "# HELP %s %s\n# TYPE %s gauge\n", metric->name, metric->help, metric->name);
+		fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metric->name, metric->help, metric->name, type_of(metric->name));
 	for (size_t i = 0; i < backlogs->count; i++) {
 		if (backlog_value(&backlogs->row[i], n) == REPORT_UNKNOWN)
 			continue;

@@ -64,6 +64,8 @@ static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 	sum->failed += row->failed;
 	sum->blocked += row->blocked;
 	sum->kept += row->kept;
+	sum->finished += row->finished;
+	sum->is_on_hold |= row->is_on_hold;
 	if (row->stall != STALL_NONE)
 		sum->stall = row->stall;
 	if (row->delay.kind > sum->delay.kind) {
@@ -123,6 +125,8 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.in_flight = item->in_flight,
 		.failed = holders_remaining(&counts).failed,
 		.is_archive = item->is_archive,
+		.is_on_hold = item->is_on_hold,
+		.finished = item->finished,
 		.oldest_age = item->oldest_age,
 		.lost = holders_remaining(&counts).lost,
 		.blocked = counts.blocked,

@@ -16,7 +16,8 @@ struct backlog_row {
 	char label[ENTRY_NAME_MAX + 1];    /* the group's name; empty: unknown */
 	uint64_t members, offset, records, bytes, in_flight, failed;
 	msec oldest_age; /* negative: unknown */
-	bool is_archive;
+	bool is_archive, is_on_hold;
+	uint64_t finished; /* of a consumer group; see struct group_backlog */
 	uint64_t lost, blocked;
 	uint64_t kept; /* of `failed`: still in a producer's journal */
 	uint64_t damaged_files; /* at most `lost` */

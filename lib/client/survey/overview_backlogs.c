@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/minmax.h"
+
 #define UNREAD_AFTER 5000 /* msec that the oldest record waits before a missing consumer is noted */
 #define SUBJECT_SIZE (2 * ENTRY_NAME_MAX + 64)
 
@@ -43,6 +45,9 @@ static const struct problem_kind blocked_replicated = {"blocked", OVERVIEW_DEGRA
 static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
 static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
+static const struct problem_kind held_group = {"on-hold", OVERVIEW_HEALTHY,
+	"to continue, run 'mosaik stream resume STREAM GROUP'"};
+static const struct problem_kind held_queue = {"on-hold", OVERVIEW_HEALTHY, "to continue, run 'mosaik pqueue resume STORE'"};
 static const struct problem_kind retrying = {"retrying", OVERVIEW_HEALTHY, "if that lasts, read the logs of its workers"};
 static const struct problem_kind no_progress = {"no-progress", OVERVIEW_HEALTHY,
 	"unless a record takes that long, check its members; --job-timeout stops a hung command"};
@@ -144,6 +149,7 @@ static void add_queue(struct overview *overview, const struct overview_store *st
 	row->in_flight = store->source->report.jobs_running;
 	row->records = store->source->report.jobs_ready + row->in_flight;
 	row->failed = store->source->report.jobs_failed;
+	row->is_on_hold = store->source->report.is_on_hold;
 	if (store->source->report.has_job_history) {
 		row->lost = store->source->report.jobs_lost;
 		row->retrying = store->source->report.jobs_retrying;
@@ -258,6 +264,16 @@ static void note_stop(struct overview *overview, const struct backlog_row *row, 
 	overview->note[overview->notes - 1].is_routine = backlogs_is_routine(row);
 }
 
+static void note_hold(struct overview *overview, const struct backlog_row *row, const char *subject)
+{
+	bool is_queue = row->kind == BACKLOG_QUEUE;
+	uint64_t waiting = u64_less(row->records, row->in_flight);
+
+	overview_add_problem(overview, is_queue ? &held_queue : &held_group,
+		"%s is on hold, with %" PRIu64 " %s%s waiting and %" PRIu64 " running", subject, waiting,
+		is_queue ? "job" : "record", plural(waiting), row->in_flight);
+}
+
 static void note_slow_consumer(struct overview *overview, const struct backlog_row *row, const char *subject)
 {
 	const struct overview_node *node = id_table_get(&overview->nodes, &row->awaited);
@@ -319,6 +335,8 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 		overview_add_problem(overview, &no_producer, "%s has no producer%s", subject, waiting);
 	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))
 		note_stop(overview, row, subject, waiting);
+	else if (row->is_on_hold)
+		note_hold(overview, row, subject);
 	else if (row->retrying > 0)
 		overview_add_problem(overview, &retrying, "%s has %" PRIu64 " job%s waiting after a failed attempt", subject,
 			row->retrying, plural(row->retrying));

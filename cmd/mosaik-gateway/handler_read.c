@@ -4,6 +4,7 @@
  * `recover` and `restore` start a new run, which uses offsets again. So the runs are checked at each new member.
  * A read with `wait` repeats `info` after each change of the replica's status, until a record matches.
  * A time in `from` or `to` is looked up once, before the first `info`.
+ * A read from a cursor begins one record earlier, which it only checks.
  */
 #include <inttypes.h>
 
@@ -17,6 +18,8 @@
 
 #define RETRY_DELAY 100 /* msec */
 #define POLL_INTERVAL 1000 /* msec; a frozen replica reports no changes */
+#define OUTPUT_SIZE 16384 /* bytes of lines that are sent together */
+#define PAGE_PER_RECORD 256 /* bytes of the first page of a read with `count`; each further page is twice as large */
 
 struct read_task {
 	enum { READ_INFO, READ_WAITING, READ_RECORDS, READ_RETRY } phase;
@@ -28,6 +31,8 @@ struct read_task {
 	size_t connections; /* of the channel, at the last info */
 	msec retry_at, poll_at;
 	uint64_t sent; /* records */
+	uint64_t page_size; /* bytes of the last page that was requested */
+	struct resume_cursor unchecked; /* zero: there is none, or its record is no longer retained */
 	struct buffer page; /* the last answer, until all of it is sent */
 };
 
@@ -75,6 +80,11 @@ static bool has_enough(const struct task *task, const struct read_task *read)
 	return task->request.member[API_COUNT].name && read->sent == task->request.member[API_COUNT].number;
 }
 
+static bool refuse_cursor(struct task *task)
+{
+	return api_fail(&task->error, 410, "gap", "the record before the cursor was removed or changed by a rollback");
+}
+
 static bool set_range(struct task *task, struct read_task *read, const struct stream_info *info)
 {
 	const struct origin from = task->request.selection.from.origin, to = task->request.selection.to.origin;
@@ -83,6 +93,12 @@ static bool set_range(struct task *task, struct read_task *read, const struct st
 		read->run = task->request.member[API_RUN].number;
 		read->limit = to.kind == ORIGIN_USUAL ? UINT64_MAX : offset_of(to, read->time_offset[1], info);
 		read->range = (struct range){offset_of(from, read->time_offset[0], info), read->limit};
+		if (task->request.selection.cursor.offset > info->next)
+			return refuse_cursor(task);
+		if (task->request.selection.cursor.offset > info->first) {
+			read->unchecked = task->request.selection.cursor;
+			read->range.first--;
+		}
 	}
 	if (read->run != 0 && !is_intact(info, read->run, read->range.first))
 		return api_fail(&task->error, 410, "gap",
@@ -90,12 +106,17 @@ static bool set_range(struct task *task, struct read_task *read, const struct st
 			info->run[info->runs - 1].first);
 	if (read->range.first > info->next)
 		return api_fail(&task->error, 400, "offset", "the stream ends at offset %" PRIu64, info->next);
+	if (read->unchecked.offset > 0 && read->range.first < info->first) {
+		read->range.first = read->unchecked.offset;
+		read->unchecked.offset = 0;
+	}
 	if (read->range.first < info->first)
 		return api_fail(&task->error, 410, "missed", "the records before offset %" PRIu64 " were deleted", info->first);
 	read->run = info->run[info->runs - 1].number;
 	if (read->range.first == info->next && may_wait(task, read))
 		read->phase = READ_WAITING;
 	read->range.end = u64_min(read->sent == 0 ? read->limit : read->range.end, info->next);
+	read->range.end = u64_max(read->range.end, read->unchecked.offset);
 	return true;
 }
 
@@ -161,14 +182,29 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 /* The members are a subset of those of `mosaik-consume -j`. */
 static void put_record(struct task *task, struct read_task *read, msec produced, struct bytes record)
 {
+	char cursor[RESUME_CURSOR_TEXT_SIZE];
+
+	resume_cursor_format(resume_cursor_after(read->range.first, (uint64_t)produced, record), cursor);
 	json_put_open(&task->output, NULL, '{');
 	json_put_number(&task->output, "run", read->run);
 	json_put_number(&task->output, "produced", (uint64_t)produced);
+	json_put_text(&task->output, "cursor", cursor);
 	json_put_number(&task->output, "seq", read->range.first++);
 	json_put_name(&task->output, NULL);
 	values_member("data", TYPE_BYTES, record, &task->output);
 	json_put_close(&task->output, "}\n");
 	read->sent++;
+}
+
+static bool check_cursor(struct task *task, struct read_task *read, msec produced, struct bytes record)
+{
+	if (resume_cursor_after(read->range.first++, (uint64_t)produced, record).checksum != read->unchecked.checksum) {
+		refuse_cursor(task);
+		task_finish(task);
+		return false;
+	}
+	read->unchecked.offset = 0;
+	return true;
 }
 
 /* Returns false as task_send_page does. The lines of small records are many times larger than their page. */
@@ -183,12 +219,17 @@ static bool send_page(struct task *task, struct read_task *read)
 		while (!has_enough(task, read) && records_next(&batch.records, &record)) {
 			if (!http_has_room(task->exchange))
 				return false;
+			if (read->unchecked.offset > 0) {
+				if (!check_cursor(task, read, batch.produced, record))
+					return false;
+				continue;
+			}
 			if (!criteria_match(task->request.selection.criteria, record)) {
 				read->range.first++;
 				continue;
 			}
 			put_record(task, read, batch.produced, record);
-			if (!task_send_page(task))
+			if (task->output.size >= OUTPUT_SIZE && !task_send_page(task))
 				return false;
 		}
 	}
@@ -196,7 +237,27 @@ static bool send_page(struct task *task, struct read_task *read)
 	task_extend(task);
 	if (read->range.first >= read->range.end && may_wait(task, read))
 		read->phase = READ_INFO;
-	return true;
+	return task->output.size == 0 || read->range.first >= read->range.end || has_enough(task, read) || task_send_page(task);
+}
+
+static void finish(struct task *task, const struct read_task *read)
+{
+	if (task->request.member[API_NEXT].name) {
+		json_put_open(&task->output, NULL, '{');
+		json_put_number(&task->output, "run", read->run);
+		json_put_number(&task->output, "next", read->range.first);
+		json_put_close(&task->output, "}\n");
+	}
+	task_finish(task);
+}
+
+static struct stream_query next_page(const struct task *task, struct read_task *read)
+{
+	const struct api_value *count = &task->request.member[API_COUNT];
+
+	if (count->name)
+		read->page_size = u64_min(u64_max(2 * read->page_size, count->number * PAGE_PER_RECORD), MIB);
+	return stream_query_records(read->range.first, read->page_size);
 }
 
 static void step(struct task *task)
@@ -229,14 +290,14 @@ static void step(struct task *task)
 		task_reconnect(task);
 		task->deadline = deadline;
 	} else if (read->phase == READ_RECORDS && (read->range.first >= read->range.end || has_enough(task, read))) {
-		task_finish(task);
+		finish(task, read);
 	} else {
 		const struct given_position *time = next_time(task, read);
 
 		if (time)
 			query = stream_query_offset_at((msec)stream_offset_at(*time, host_wall()).value, time->date);
 		else if (read->phase == READ_RECORDS)
-			query = (struct stream_query){.kind = STREAM_QUERY_RECORDS, .number = read->range.first};
+			query = next_page(task, read);
 		read->poll_at = msec_min(task_now(task) + POLL_INTERVAL, task_waits_until(task));
 		stream_query_encode(&query, &task->command);
 		task_query(task, SNAPSHOT_NONE);

@@ -283,7 +283,7 @@ load gateway
 	printf '{"data":"%01047553d"}' 0 >large
 	post 400 stream/s/append @large '*"too-large"*'
 	post 200 stream/s/read
-	[ "$reply" = "$(mosaik-consume -qj --from 0 --to end s | jq -c '{run, produced, seq, data}')" ]
+	[ "$reply" = "$(mosaik-consume -qj --from 0 --to end s | jq -c '{run, produced, cursor, seq, data}')" ]
 	post 200 stream/s/append '{"records_b64":["/w==",""]}'
 	post 200 stream/s/read '{"from":4,"to":5}' '{*"seq":4,"data_b64":"/w=="}'
 	post 200 stream/s/read "{\"from\":6,\"run\":$(jq .run <<<"$reply")}" ''

@@ -186,3 +186,23 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	wait "$pid"
 	[ "$(jq .seq record)" = 13 ]
 }
+
+@test "a read continues at a cursor, and a filtered poller at next" {
+	daemon 'stream s --keep 1G'
+	gateway g
+	post 200 stream/s/append '{"records":["a0","b1","b2","b3"]}'
+	post 200 stream/s/read '{"count":2}'
+	cursor=$(jq -sr '.[1].cursor' <<<"$reply")
+	[ "$cursor" = "$(mosaik-consume s --from 1 -c 1 -j | jq -r .cursor)" ]
+	post 200 stream/s/read "{\"from\":\"$cursor\",\"count\":1}" '{*"seq":2,"data":"b2"}'
+	for wrong in {3,9}"@${cursor#*@}"; do post 410 stream/s/read "{\"from\":\"$wrong\"}" '*"gap"*'; done
+	post 200 stream/s/read '{"prefix":"a","next":true}' '*"data":"a0"}?{"run":*,"next":4}'
+	post 200 stream/s/read '{"prefix":"b","count":1,"next":true}' '*"data":"b1"}?{"run":*,"next":2}'
+	mosaik-stream trim s 2
+	post 200 stream/s/read "{\"from\":\"$cursor\",\"to\":3}" '{*"seq":2,"data":"b2"}'
+	mosaik-stream trim s 4
+	post 410 stream/s/read "{\"from\":\"$cursor\"}" '*"missed"*'
+	post 200 stream/s/read '{"from":4,"prefix":"a","next":true,"wait":0.01}' '{"run":*,"next":4}'
+	seq 20000 | mosaik-produce --replicated s
+	post 200 stream/s/read '{"prefix":"19999","count":1}' '{*"data":"19999"}'
+}

@@ -175,6 +175,7 @@ def use_stream(call: Gateway) -> None:
     call("stream info read")
     assert [record["data"] for record in call("stream read", from_=1, count=2)] == ["b", "c"]
     assert call("stream read", from_=4, wait=0.01) == []
+    assert call("stream read", prefix="a", next_=True)[-1]["next"] == 4
     call("stream append", data='{"id":3}', as_="outbox", number_by="id", no_compress=True)
     call("stream append", 409, data='{"id":5}', as_="outbox", number_by="id", after_mark=4)
     assert call("stream mark", as_="outbox") == {"mark": 3, "mark_str": "3"}

@@ -39,7 +39,7 @@ static const struct api_object {
 	[API_GIVES_MARK] = {"Mark", "mark mark_str", ""},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
 	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at"},
-	[API_GIVES_RECORDS] = {"StreamRecord", "run produced seq", "data"},
+	[API_GIVES_RECORDS] = {"StreamRecord", "run", "produced cursor seq data next"},
 };
 
 static const struct api_object others[] = {

@@ -3,6 +3,7 @@
  */
 #include "cmd/shared/api/api_selection.h"
 
+#include "core/base/text.h"
 #include "stores/values/document.h"
 #include "streams/records/criterion_text.h"
 
@@ -22,6 +23,18 @@ static bool read_position(const struct api_value *value, enum position_use use, 
 	return verdict <= POSITION_AMBIGUOUS ||
 		api_fail(error, 400, "usage", "'%s' must be %s, an offset, " STREAM_OFFSET_TIMES, value->name,
 			use == POSITION_START ? "begin, end, end-N" : "end");
+}
+
+/* Returns whether the value is a cursor, which never needs an escape. */
+static bool read_cursor(const struct api_value *value, struct api_selection *out)
+{
+	struct resume_cursor cursor;
+
+	if (!value->name || !resume_cursor_parse(text_trim(value->json, "\""), &cursor))
+		return false;
+	out->cursor = cursor;
+	out->from.origin = (struct origin){ORIGIN_RECORD, cursor.offset};
+	return true;
 }
 
 /* The conditions borrow from their texts. */
@@ -76,7 +89,8 @@ static bool read_criteria(const struct api_value member[API_MEMBERS], struct cri
 bool api_selection_read(const struct api_value member[API_MEMBERS], msec wall, struct api_selection *out,
 	struct api_error *error)
 {
-	return read_position(&member[API_FROM_OFFSET], POSITION_START, wall, &out->from, error) &&
+	return (read_cursor(&member[API_FROM_OFFSET], out) ||
+		       read_position(&member[API_FROM_OFFSET], POSITION_START, wall, &out->from, error)) &&
 		read_position(&member[API_TO_OFFSET], POSITION_END, wall, &out->to, error) &&
 		read_criteria(member, &out->criteria, error);
 }

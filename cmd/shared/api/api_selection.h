@@ -6,9 +6,11 @@
 
 #include "cmd/shared/api/api_body.h"
 #include "cmd/shared/options/stream_offset.h"
+#include "streams/records/resume_cursor.h"
 
 struct api_selection {
 	struct given_position from, to; /* ORIGIN_USUAL: absent */
+	struct resume_cursor cursor; /* if `from` is one, and otherwise zero; `from` then has its offset */
 	struct criteria *criteria; /* NULL: all records */
 };
 

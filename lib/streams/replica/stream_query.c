@@ -17,6 +17,19 @@ msec stream_query_date(const struct stream_query *query)
 	return (msec)(bytes_get_be64(query->id.byte) & INT64_MAX / 2);
 }
 
+struct stream_query stream_query_records(uint64_t offset, uint64_t size)
+{
+	struct stream_query query = {.kind = STREAM_QUERY_RECORDS, .number = offset};
+
+	bytes_put_be64(query.id.byte + 8, size);
+	return query;
+}
+
+uint64_t stream_query_page_size(const struct stream_query *query)
+{
+	return bytes_get_be64(query->id.byte + 8);
+}
+
 void stream_query_encode(const struct stream_query *query, struct buffer *out)
 {
 	cbor_put_array(out, 3);

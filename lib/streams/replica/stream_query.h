@@ -61,6 +61,9 @@ struct stream_checkpoint {
 /* The encoders append. */
 struct stream_query stream_query_offset_at(msec age, msec date); /* date: since 1970; 0: none */
 msec stream_query_date(const struct stream_query *query); /* of such a query */
+/* size: the plain bytes that suffice for the client; 0: as many as usual. Version 0.7 ignores it. */
+struct stream_query stream_query_records(uint64_t offset, uint64_t size);
+uint64_t stream_query_page_size(const struct stream_query *query); /* of such a query */
 void stream_query_encode(const struct stream_query *query, struct buffer *out);
 MUST_CHECK enum error stream_query_decode(struct bytes encoded, struct stream_query *out);
 bool stream_query_needs_read(struct bytes encoded);

@@ -502,6 +502,7 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 			&(struct record_fetch){.done = id_equal(&query->id, &STREAM_QUERY_AS_STORED) ? finish_query
 												     : finish_plain_query,
 				.offset = query->number,
+				.sufficient = u64_min(stream_query_page_size(query), MIB),
 				.ticket = ticket});
 		return;
 	}

@@ -306,7 +306,7 @@ void stream_fetch_start(struct stream_replica *replica, const struct record_fetc
 	struct record_fetch *fetch = memory_copy(request, sizeof *request);
 
 	fetch->end = fetch->offset;
-	fetch->size = u64_max(fetch->size, fetch->is_paced ? COPY_PACE_PAGE : MIB);
+	fetch->size = fetch->sufficient > 0 ? fetch->sufficient : u64_max(fetch->size, fetch->is_paced ? COPY_PACE_PAGE : MIB);
 	list_append(&replica->fetches, &fetch->link);
 	replica->fetch_count++;
 	replica->needs_turn = true;

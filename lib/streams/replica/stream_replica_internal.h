@@ -42,6 +42,7 @@ struct record_fetch {
 	void (*done)(struct stream_replica *replica, const struct record_fetch *fetch);
 	uint64_t offset;
 	size_t size; /* the most plain bytes to return; raised to 1 MiB, or to COPY_PACE_PAGE if is_paced */
+	size_t sufficient; /* replaces `size`, for a client that wants few records; 0: no such client */
 	bool is_paced;
 	bool is_local; /* no other replica is asked */
 	bool is_in_tail; /* it reads the hidden tail of the journal */

@@ -251,7 +251,7 @@ static bool get_packed_records(struct bytes rest, enum format format, struct gro
 	return is_valid;
 }
 
-static bool is_filter(struct bytes encoded)
+bool checkpoint_is_filter(struct bytes encoded)
 {
 	struct criteria *criteria = NULL;
 	bool is_valid = encoded.size == 0 || (encoded.size <= CRITERIA_SIZE_MAX && criteria_new(encoded, &criteria) == OK);
@@ -287,7 +287,7 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 	}
 	if (!(has_mode ? get_packed_records : get_records)(runs, format, &checkpoint) || cbor_end(&in) != OK ||
 		!failure_texts_are_valid(checkpoint.errors) || checkpoint.receipts.size > CHECKPOINT_RECEIPTS_MAX ||
-		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !is_filter(checkpoint.criteria)) {
+		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !checkpoint_is_filter(checkpoint.criteria)) {
 		checkpoint_records_fini(&checkpoint.records);
 		return ERROR_MALFORMED;
 	}

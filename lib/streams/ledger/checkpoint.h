@@ -74,6 +74,7 @@ void checkpoint_records_add(struct checkpoint_records *records, struct checkpoin
 size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t first);
 void checkpoint_records_fini(struct checkpoint_records *records);
 
+bool checkpoint_is_filter(struct bytes encoded); /* it is valid as `criteria` */
 bool checkpoint_has_mode(struct bytes stored); /* it has format 2 or 3; the rest is not checked */
 uint64_t checkpoint_needs(struct bytes stored); /* the capabilities that its format and its filter need */
 void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct buffer *out); /* those that are encoded */

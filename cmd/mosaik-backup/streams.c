@@ -161,12 +161,18 @@ static int inspect_target(const struct common *common, struct remote *remote, st
 		return status_before_upload(remote, reply.reason);
 	if (stream_info_decode(reply.result, info) != OK)
 		return remote_malformed();
-	struct store_info whole;
+	struct store_info whole = {.is_editable = false};
+	enum error error = remote_settings_query(remote, QUERY_STRONG, &whole);
 
-	if (remote_settings_query(remote, QUERY_STRONG, &whole) == OK)
+	if (error == OK)
 		info->retention = whole.settings.keep;
-	unsigned level = level_needed(stream_state_items_needs(plan->stream.items) | SKILL_V0_6);
+	else if (error != ERROR_OLDER_MEMBER)
+		return status_before_upload(remote, error);
+	uint64_t needs = stream_state_items_needs(plan->stream.items);
+	unsigned level = level_needed(needs | SKILL_V0_6);
 
+	if ((needs & SKILL_V0_8) && !whole.is_editable)
+		return remote_outcome(remote, ERROR_OLDER_MEMBER);
 	return remote_member_has(remote, level_closed_bit(level)) ? report_closed() : EXIT_YES;
 }
 

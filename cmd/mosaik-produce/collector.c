@@ -8,6 +8,7 @@
 #include "cmd/shared/session/awaited.h"
 #include "mesh/access/host_certificate.h"
 #include "core/base/memory.h"
+#include "core/wire/advice.h"
 #include "client/survey/backlogs.h"
 #include "disk/journal/journal_rekey.h"
 #include "mesh/discovery/pool_note.h"
@@ -68,6 +69,7 @@ void collector_open(struct collector *collector, struct spool *spool, struct ses
 	collector->absent_at = settings->collect ? session->started_at + wait : MSEC_NEVER;
 	collector->source = settings->collect;
 	collector->target = settings->replicated ? stream : NULL;
+	collector->consumer_group = options.crew;
 	collector->spool = spool;
 	collector->session = session;
 	id_format_short(&session->identity.public_key, peer);
@@ -133,6 +135,15 @@ static void free_link(struct collector_link *link)
 	memory_free(link);
 }
 
+static void warn_of_unknown_group(const struct collector *collector)
+{
+	char id[ID_TEXT_SIZE];
+
+	id_format(&collector->consumer_group, id);
+	warn("stream '%s' has --keep unfinished, so this collector waits for its consumer group; run %s", collector->source,
+		ADVICE("mosaik stream create-group %s %s", collector->source, id));
+}
+
 static void warn_of(const struct streams_fact *fact)
 {
 	char peer[ID_SHORT_SIZE];
@@ -154,7 +165,9 @@ static void warn_of(const struct streams_fact *fact)
 
 void collector_on_fact(struct collector *collector, const struct streams_fact *fact)
 {
-	if (fact->kind != CONSUMER_BATCH)
+	if (fact->kind == CONSUMER_LOST && fact->reason == ERROR_GROUP_NOT_FOUND)
+		warn_of_unknown_group(collector);
+	else if (fact->kind != CONSUMER_BATCH)
 		warn_of(fact);
 	if (fact->kind == CONSUMER_SUBSCRIBED)
 		open_link(collector, fact);

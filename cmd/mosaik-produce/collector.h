@@ -13,6 +13,7 @@ struct collector {
 	struct spool *spool;
 	struct session *session;
 	struct consumer *consumer; /* NULL: there is no --collect */
+	struct id consumer_group;
 	char label[ENTRY_NAME_MAX + 1];
 	struct number_table links; /* link -> struct collector_link */
 	struct queue arrived;      /* struct collector_batch: waiting for room in the journal */

@@ -7,6 +7,7 @@
 #include "cmd/shared/options/setting_options.h"
 #include "cmd/shared/options/setting_text.h"
 #include "core/wire/advice.h"
+#include "core/wire/skill.h"
 #include "io/keys/key.h"
 #include "io/os/host.h"
 #include "streams/ledger/checkpoint.h"
@@ -104,6 +105,9 @@ static bool propose(struct stream_client *client, const struct wanted_group *wan
 	checkpoint_encode(&checkpoint, &encoded);
 	put.version = random >> 1 | 1;
 	put.bytes = buffer_bytes(&encoded);
+	/* A replica of 0.7 would store a checkpoint that it cannot read. */
+	if ((checkpoint_needs(put.bytes) & SKILL_V0_8) && !remote_has_capabilities(client->remote, SKILL_V0_8))
+		client->status = remote_outcome(client->remote, ERROR_OLDER_MEMBER);
 	bool is_answered = verbs_propose(client, &put, out);
 
 	buffer_fini(&encoded);

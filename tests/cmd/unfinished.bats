@@ -99,6 +99,32 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	eventually has_info keep,state 'unfinished open'
 }
 
+@test "a collector names the command that creates its group" {
+	start h1
+	mosaik stream create orders -q --keep unfinished
+	publish 3
+	background mosaik produce --collect orders --data copy --keep 1M copy 2>collect.err
+	eventually grep -q create-group collect.err
+	mosaik stream create-group orders "$(grep -oE '[0-9a-f]{64}' collect.err | head -n 1)"
+	eventually has_info first 3
+}
+
+@test "the retention and a group's backoff wait for the end of an upgrade" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-7.tar.gz" --no-same-owner
+	use_sample_network stored
+	start h1
+	start h2
+	start h3
+	mosaik stream create closed -q
+	run -76 mosaik stream create new --keep unfinished
+	run -76 mosaik stream edit closed --keep unfinished
+	run -76 mosaik stream create-group closed g --backoff 1s
+	mosaik stream create-group closed g --attempts 2
+	eventually mosaik node end-upgrade
+	mosaik stream edit closed --keep unfinished
+	has_info keep unfinished closed
+}
+
 @test "the stored retention opens from a log and the registry" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/unfinished-1.tar.gz" --no-same-owner
 	use_sample_network stored
@@ -108,16 +134,17 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	eventually has_info records 0
 }
 
-# UNFINISHED_MIB=1000 bats -f 'fixed size' makes it a large run.
+# UNFINISHED_MIB sets that size, for a large run.
 @test "the disk space stays under a fixed size while ten times as much passes through" {
-	local limit=${UNFINISHED_MIB:-48} group round used
+	[ -z "$SANITIZED" ] || skip 'it measures only the disk'
+	local limit=${UNFINISHED_MIB:-64} group round used
 	start h1
 	mosaik stream create orders -q --keep unfinished
 	for group in billing audit; do mosaik stream create-group orders "$group"; done
 	for group in billing audit; do ready mosaik consume --as "$group" orders >/dev/null; done
-	head -c $((limit * 1024 * 1024 * 3 / 16)) /dev/urandom | base64 -w 8191 >quarter
-	for round in {1..40}; do
-		mosaik produce --replicated orders <quarter
+	head -c $((limit * 1024 * 1024 * 3 / 32)) /dev/urandom | base64 -w 8191 >eighth
+	for round in {1..80}; do
+		mosaik produce --replicated orders <eighth
 		used=$(du -sm --exclude=reserve h1 | cut -f 1)
 		echo "round $round: $used MiB"
 		((used <= limit))

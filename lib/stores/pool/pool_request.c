@@ -383,7 +383,7 @@ void pool_progress_on_result(struct pool_progress *progress, enum error reason, 
 {
 	if (reason == OK && registry_applied(result) > 0)
 		progress->change = PROGRESS_APPLIED;
-	else if (reason != OK && reason != ERROR_BUSY && progress->change == PROGRESS_UNSENT)
+	else if (reason != OK && reason != ERROR_BUSY && reason != ERROR_OLDER_MEMBER && progress->change == PROGRESS_UNSENT)
 		progress->change = PROGRESS_UNKNOWN;
 }
 

@@ -15,6 +15,8 @@ static void check_round_trip(const struct group_checkpoint *checkpoint)
 	ASSERT(error == OK && again.cursor == checkpoint->cursor && again.records.count == checkpoint->records.count);
 	ASSERT(group_mode_has_same_order(&again.mode, &checkpoint->mode) &&
 		again.mode.retry.attempts == checkpoint->mode.retry.attempts);
+	ASSERT(again.is_on_hold == checkpoint->is_on_hold && again.errors.size <= checkpoint->errors.size &&
+		backoff_range_equal(again.mode.retry.backoff, checkpoint->mode.retry.backoff));
 	checkpoint_records_fini(&again.records);
 	buffer_fini(&encoded);
 }

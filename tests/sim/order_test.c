@@ -1,5 +1,5 @@
 /*
- * order_test.c - an ordered consumer group on whole nodes with faults, for a replicated stream and for a producer's own.
+ * order_test.c - a consumer group, mostly an ordered one, on whole nodes with faults, for either kind of stream.
  *
  *     order_test [--first N] [--seeds N] [--stop] [--verbose]
  *
@@ -13,7 +13,10 @@
 #include <cmocka.h>
 
 #include "core/base/minmax.h"
+#include "core/work/batch_rule.h"
+#include "node/node_internal.h"
 #include "streams/protocol/solo.h"
+#include "streams/protocol/streams_internal.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/stream_cluster.h"
 
@@ -22,10 +25,14 @@
 #define KEYS 5 /* the records of key 0 lack the field */
 #define WORKERS 3
 #define ROOM_MAX 3
-#define TICK 20 /* msec, as are the next three */
+#define BATCH_MAX 4
+#define BATCH_ERROR "in a batch"
+#define TICK 20 /* msec, as are the next five */
+#define DUE_ROUNDING 1000
 #define FAULTS_FROM 5000
 #define FAULTS_UNTIL 45000
-#define FINISH_WITHIN 120000
+#define FINISH_WITHIN 120000 /* besides the delays of the failures that are left */
+#define DELAY_MAX 10000
 
 enum order_counter {
 	STARTS,
@@ -39,12 +46,21 @@ enum order_counter {
 	RETRIES,
 	DISMISSALS,
 	BLOCKED,
+	BATCH_FAILURES,
+	REJECTIONS,
+	RESTORED_DELAYS,
+	ENDED_DELAYS,
+	HOLDS,
+	POLICY_EDITS,
+	ERROR_TEXTS,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"commands", "repeats", "repeats after a later record",
 	"commands that outlived their link", "expired leases", "commands that outlived their member", "deposed leaders",
-	"restarts of a producer", "retried records", "dismissed records", "keys blocked after the faults"};
+	"restarts of a producer", "retried records", "dismissed records", "keys blocked after the faults",
+	"records in failed batches", "rejections", "delays at a new leader", "delays that an operator ended", "pauses",
+	"edits of the policy", "sightings of a committed error text"};
 
 /* Commands are numbered from 1, in the order of their starts. */
 struct model_record {
@@ -52,19 +68,26 @@ struct model_record {
 	uint64_t failures; /* that are left */
 	uint64_t started, succeeded; /* the last such command */
 	bool is_dismissed;
+	bool is_bad; /* it had failures at the start */
+	bool is_rejected; /* when it fails */
+	msec delay; /* that its failures ask for */
 };
 
 struct model_command {
 	link_id link;
 	uint64_t offset, number;
 	msec ends_at, lease_until;
+	uint64_t batch, batch_size; /* the number of its first command, and its records */
+	bool fails; /* its batch has a record with failures left */
 };
 
 struct model_worker {
 	struct sim_node *node;
 	struct consumer *consumer; /* NULL: it is down */
-	struct model_command command[ROOM_MAX];
+	struct model_command command[ROOM_MAX * BATCH_MAX]; /* one for each record */
 	size_t commands, room;
+	uint64_t batch_size; /* 0: no batches */
+	struct work_batch batch; /* of the records that have arrived in this turn */
 	struct solo solo;
 	link_id link;
 	struct number_table refused; /* the links on which it must request records again */
@@ -84,6 +107,7 @@ struct order_world {
 	uint64_t long_percent; /* of the commands */
 	struct buffer edit; /* the operator's command, until it reaches a leader */
 	bool has_dismissed;
+	uint64_t term; /* of the leader at the last tick */
 	struct sim_event tick;
 	uint64_t *count;
 };
@@ -141,8 +165,11 @@ static void check_start(struct order_world *world, uint64_t offset, bool is_mark
 	size_t key = key_of(world, offset);
 	uint64_t next = offset + 1;
 
-	expect(world, world->sim->now >= world->busy_until[key], "two commands of one key overlap");
-	expect(world, is_finished_below(world, key, offset), "a record starts before an earlier one of its key has finished");
+	if (world->mode.order != ORDER_NONE) {
+		expect(world, world->sim->now >= world->busy_until[key], "two commands of one key overlap");
+		expect(world, is_finished_below(world, key, offset),
+			"a record starts before an earlier one of its key has finished");
+	}
 	expect(world, record->started == 0 || is_marked, "a repeat is not marked");
 	while (next < RECORDS && key_of(world, next) != key)
 		next++;
@@ -152,13 +179,108 @@ static void check_start(struct order_world *world, uint64_t offset, bool is_mark
 	record->started = ++world->commands;
 }
 
+/* Returns NULL unless this replica leads, and has the group. */
+static struct crew *live_group(const struct order_world *world, size_t place)
+{
+	const struct producer *producer = streams_producer(world->sim->node[place].node->streams, 0);
+
+	return producer != NULL ? crew_find(producer, &group) : NULL;
+}
+
+/* The caller frees out->records. */
+static bool read_committed(const struct order_world *world, size_t place, struct group_checkpoint *out)
+{
+	struct stream_checkpoint stored;
+
+	if (!stream_state_group_at(group_state(world->stream.cluster.host[place].group), 0, &stored))
+		return false;
+	ASSERT(checkpoint_decode(stored.bytes, out) == OK);
+	return true;
+}
+
+/* A record that is not listed has the state CHECKPOINT_OPEN and the offset UINT64_MAX. */
+static struct checkpoint_record listed(const struct group_checkpoint *checkpoint, uint64_t offset)
+{
+	for (size_t i = 0; i < checkpoint->records.count; i++)
+		if (checkpoint->records.record[i].offset == offset)
+			return checkpoint->records.record[i];
+	return (struct checkpoint_record){.offset = UINT64_MAX};
+}
+
+/* Compares what a leader has just assigned with its committed state. A member may get its own records back. */
+static void check_assignments(struct order_world *world, size_t place)
+{
+	const struct crew *crew = live_group(world, place);
+	msec now = world->sim->now, wall = catalog_wall(node_catalog(world->sim->node[place].node), now);
+	struct group_checkpoint checkpoint;
+
+	if (crew == NULL || crew->held == 0)
+		return;
+	LIST_EACH_OF (const struct open_record, record, place, &crew->account->open) {
+		if (!record->is_held || record->assigned_at != now || !read_committed(world, place, &checkpoint))
+			continue;
+		struct checkpoint_record stored = listed(&checkpoint, record->offset);
+
+		expect(world, stored.state != CHECKPOINT_WAITING || wall > (msec)stored.due - DUE_ROUNDING,
+			"a record starts before its committed due time");
+		expect(world, !checkpoint.is_on_hold || stored.holder == record->member,
+			"a record starts during a committed pause");
+		checkpoint_records_fini(&checkpoint.records);
+	}
+}
+
+static void check_committed(struct order_world *world, size_t leader)
+{
+	struct group_checkpoint checkpoint;
+
+	if (!read_committed(world, leader, &checkpoint))
+		return;
+	for (uint64_t offset = 0; offset < checkpoint.cursor; offset++) {
+		const struct model_record *record = &world->record[offset];
+		struct bytes error = failure_texts_get(checkpoint.errors, offset);
+
+		expect(world, record->succeeded > 0 || record->is_dismissed || listed(&checkpoint, offset).offset == offset,
+			"an unfinished record has vanished");
+		expect(world, error.size == 0 || (record->is_bad && !bytes_equal(error, bytes_of_text(BATCH_ERROR))),
+			"a record has failed for good in a batch");
+		world->count[ERROR_TEXTS] += error.size > 0;
+	}
+	checkpoint_records_fini(&checkpoint.records);
+}
+
+/* Without an order, members learn nothing about their group. */
+static bool is_drained(const struct order_world *world, bool allows_failed)
+{
+	struct group_checkpoint checkpoint;
+	size_t leader;
+
+	if (!stream_cluster_find_leader(&world->stream, &leader) || !read_committed(world, leader, &checkpoint))
+		return false;
+	struct checkpoint_summary summary = checkpoint_summarize(&checkpoint, 0, world->offered);
+
+	checkpoint_records_fini(&checkpoint.records);
+	return summary.backlog == 0 && (allows_failed || summary.failed == 0);
+}
+
+/* A leader without memory reads no further while CREW_RECORDS_MIN records wait behind blocked keys. */
+static uint64_t reachable_end(const struct order_world *world)
+{
+	size_t leader;
+	const struct crew *crew = stream_cluster_find_leader(&world->stream, &leader) ? live_group(world, leader) : NULL;
+	bool is_full = crew != NULL && world->stream.gauge != NULL && crew->account->open_count >= CREW_RECORDS_MIN;
+
+	return is_full ? crew->account->cursor : world->offered;
+}
+
 /* Every member reports that nothing can run, and only blocked keys have unfinished records. */
 static bool is_settled(const struct order_world *world, bool allows_blocked)
 {
 	uint64_t unfinished = 0;
 
+	if (world->mode.order == ORDER_NONE)
+		return is_drained(world, allows_blocked);
 	for (size_t key = 0; key < KEYS; key++)
-		unfinished += !is_finished_below(world, key, world->offered);
+		unfinished += !is_finished_below(world, key, reachable_end(world));
 	for (const struct model_worker *worker = world->worker; worker < world->worker + WORKERS; worker++) {
 		struct group_standing standing = member_lease_standing(worker->consumer);
 
@@ -174,6 +296,8 @@ static bool is_settled(const struct order_world *world, bool allows_blocked)
 static void start_worker(struct order_world *world, struct model_worker *worker)
 {
 	worker->room = world->mode.order == ORDER_TOTAL ? 1 : 1 + draw(world, ROOM_MAX);
+	worker->batch_size = world->mode.order != ORDER_TOTAL && draw(world, 2) == 0 ? 2 + draw(world, BATCH_MAX - 1) : 0;
+	worker->room *= u64_max(worker->batch_size, 1);
 	sim_start(world->sim, worker->node->place, false);
 	worker->consumer = node_consume(worker->node->node, world->sim->now, STREAM_CLUSTER_NAME,
 		&(struct consumer_options){.crew = group,
@@ -181,6 +305,7 @@ static void start_worker(struct order_world *world, struct model_worker *worker)
 			.record_max = RECORD_MAX,
 			.from.kind = ORIGIN_OLDEST,
 			.runs_commands = true,
+			.batch = worker->batch_size,
 			.mode = world->mode});
 	for (size_t place = 0; place < (world->is_replicated ? world->stream.cluster.members : 1); place++)
 		sim_bootstrap(world->sim, worker->node->place, place);
@@ -191,6 +316,7 @@ static void crash_worker(struct order_world *world, struct model_worker *worker)
 	world->count[ORPHANS] += worker->commands;
 	sim_crash(world->sim, worker->node->place, draw(world, 2) == 0);
 	number_table_fini(&worker->refused);
+	batch_fini(&worker->batch);
 	*worker = (struct model_worker){.node = worker->node};
 }
 
@@ -204,14 +330,57 @@ static void report(struct model_worker *worker, const struct model_command *comm
 		number_table_put(&worker->refused, command->link, worker);
 }
 
+static void report_failure(struct order_world *world, const struct model_worker *worker, const struct model_command *command)
+{
+	const struct model_record *record = &world->record[command->offset];
+	struct work_failure failure = {1, record->is_rejected, record->delay,
+		bytes_of_text(command->batch_size > 1 ? BATCH_ERROR : "alone")};
+	struct member_failure failed = {batch_failure(failure, command->batch_size), FAILED_ALONE};
+
+	if (command->batch_size > 1)
+		failed.scope = command->number == command->batch ? FAILED_BATCH_FIRST : FAILED_BATCH_REST;
+	world->count[BATCH_FAILURES] += command->batch_size > 1;
+	world->count[REJECTIONS] += failed.failure.is_rejected;
+	trace(worker->node, "fails", command->offset);
+	node_fail(worker->node->node, command->link, command->offset, &failed);
+}
+
 static msec death_of(const struct model_command *command)
 {
-	return msec_min(command->ends_at, command->lease_until + MEMBER_LEASE_GRACE);
+	return msec_min(command->ends_at, msec_after(command->lease_until, MEMBER_LEASE_GRACE));
+}
+
+static msec lease_of(const struct order_world *world, const struct model_worker *worker, link_id link, uint64_t offset)
+{
+	return world->mode.order != ORDER_NONE ? node_lease_until(worker->node->node, link, offset) : MSEC_NEVER;
+}
+
+/* The newest command joins the batch before it if it may. All commands of a batch end and fail together. */
+static void join_batch(struct order_world *world, struct model_worker *worker, const struct streams_fact *fact)
+{
+	struct model_command *newest = &worker->command[worker->commands - 1];
+	bool is_alone = worker->batch_size == 0 || (fact->tries & STREAM_TRIES_ALONE) != 0;
+	struct batch_record record = {is_alone ? 1 : batch_limit(worker->batch_size, fact->attempts, fact->policy.attempts),
+		.has_key = world->mode.order != ORDER_NONE, .key = key_of(world, newest->offset)};
+
+	if (!batch_join(&worker->batch, &record)) {
+		batch_fini(&worker->batch);
+		(void)batch_join(&worker->batch, &record);
+	}
+	struct model_command *first = newest + 1 - worker->batch.count;
+
+	first->fails |= world->record[newest->offset].failures > 0;
+	for (struct model_command *command = first; command <= newest; command++) {
+		command->batch = first->number;
+		command->batch_size = worker->batch.count;
+		command->ends_at = first->ends_at;
+		command->fails = first->fails;
+	}
 }
 
 static void renew(struct order_world *world, const struct model_worker *worker, struct model_command *command)
 {
-	msec until = node_lease_until(worker->node->node, command->link, command->offset);
+	msec until = lease_of(world, worker, command->link, command->offset);
 	msec *busy_until = &world->busy_until[key_of(world, command->offset)];
 
 	expect(world, until == command->lease_until || (until > command->lease_until && world->sim->now < command->lease_until),
@@ -229,7 +398,7 @@ static void on_batch(struct order_world *world, struct model_worker *worker, con
 		bool is_long = now < FAULTS_UNTIL && draw(world, 100) < world->long_percent;
 		struct model_command command = {fact->link, offset, world->commands + 1,
 			now + (msec)draw(world, is_long ? 25000 : 40),
-			node_lease_until(worker->node->node, fact->link, offset)};
+			.lease_until = lease_of(world, worker, fact->link, offset)};
 
 		if (!is_admitted || worker->commands == worker->room || command.lease_until <= now) {
 			report(worker, &command, TASK_NOT_STARTED);
@@ -237,8 +406,9 @@ static void on_batch(struct order_world *world, struct model_worker *worker, con
 		}
 		trace(worker->node, "starts", offset);
 		check_start(world, offset, offset < fact->again);
-		renew(world, worker, &command);
 		worker->command[worker->commands++] = command;
+		join_batch(world, worker, fact);
+		renew(world, worker, &worker->command[worker->commands - 1]);
 	}
 	node_consumed(worker->node->node, fact->link, blob_size(fact->message));
 }
@@ -266,8 +436,8 @@ static enum task_outcome end_command(struct order_world *world, const struct mod
 		world->count[EXPIRED]++;
 		return TASK_INTERRUPTED;
 	}
-	if (record->failures > 0) {
-		record->failures--;
+	if (command->fails) {
+		record->failures -= record->failures > 0;
 		return TASK_FAILED;
 	}
 	record->succeeded = u64_max(record->succeeded, command->number);
@@ -276,6 +446,7 @@ static enum task_outcome end_command(struct order_world *world, const struct mod
 
 static void turn_worker(struct order_world *world, struct model_worker *worker)
 {
+	batch_fini(&worker->batch);
 	for (size_t i = worker->commands; i-- > 0;) {
 		struct model_command *command = &worker->command[i];
 
@@ -283,7 +454,12 @@ static void turn_worker(struct order_world *world, struct model_worker *worker)
 		if (world->sim->now < death_of(command))
 			continue;
 		world->count[CARRIED] += command->link != worker->link;
-		report(worker, command, end_command(world, command));
+		enum task_outcome outcome = end_command(world, command);
+
+		if (outcome == TASK_FAILED)
+			report_failure(world, worker, command);
+		else
+			report(worker, command, outcome);
 		*command = worker->command[--worker->commands];
 	}
 	solo_turn(&worker->solo, world->sim->now, worker->commands == 0);
@@ -371,8 +547,13 @@ static void propose(struct order_world *world, size_t leader, struct buffer *com
 static void tick_leader(struct order_world *world, size_t leader)
 {
 	uint64_t first = stream_state_summary(group_state(world->stream.cluster.host[leader].group))->extents.next;
+	const struct crew *crew = live_group(world, leader);
 	struct buffer append = {0};
 
+	if (crew != NULL && world->term != world->stream.readers[leader].term)
+		world->count[RESTORED_DELAYS] += crew->account->waiting.count;
+	world->term = world->stream.readers[leader].term;
+	check_committed(world, leader);
 	if (world->edit.size > 0)
 		propose(world, leader, &world->edit);
 	if (first == world->offered)
@@ -433,6 +614,33 @@ static void unblock_keys(struct order_world *world)
 		stream_state_group_at(group_state(world->stream.cluster.host[leader].group), 0, &stored)) {
 		edit_checkpoint(world, &stored, dismisses);
 	}
+}
+
+static struct retry_policy draw_policy(struct order_world *world)
+{
+	msec first = 1 + (msec)draw(world, 4000);
+
+	return (struct retry_policy){1 + draw(world, 4), {first, first + (msec)draw(world, 4000)}};
+}
+
+static void operate(struct order_world *world, enum group_operation_kind kind)
+{
+	size_t leader;
+	struct crew *crew = stream_cluster_find_leader(&world->stream, &leader) ? live_group(world, leader) : NULL;
+
+	if (crew == NULL || (kind == OPERATION_RESUME && !crew->account->is_on_hold))
+		return;
+	struct sim_node *node = &world->sim->node[leader];
+	struct group_operation operation = {kind, group, group_receipts_count(buffer_bytes(&crew->commit.receipts)),
+		.is_for_all = true, .retry = draw_policy(world)};
+
+	trace(node, "performs the operation", kind);
+	world->count[ENDED_DELAYS] += kind == OPERATION_RETRY_NOW ? crew->account->waiting.count : 0;
+	world->count[POLICY_EDITS] += kind == OPERATION_EDIT;
+	world->count[HOLDS] += kind == OPERATION_PAUSE;
+	(void)leader_operate(crew->producer, world->sim->now, draw(world, INT64_MAX), &operation,
+		node_outbox(node->node, PROTOCOL_STREAMS));
+	sim_turn(world->sim, node);
 }
 
 static void repair(struct order_world *world)
@@ -553,8 +761,10 @@ static void strand_new_member(struct order_world *world, struct model_worker *wo
 
 static void cause_fault(struct order_world *world)
 {
+	static const enum group_operation_kind operations[] = {OPERATION_EDIT, OPERATION_RETRY_NOW, OPERATION_PAUSE,
+		OPERATION_RESUME, OPERATION_RESUME};
 	struct model_worker *worker = &world->worker[draw(world, WORKERS)];
-	uint64_t kind = draw(world, 10);
+	uint64_t kind = draw(world, world->is_replicated ? 15 : 10);
 
 	trace(world->sim->node, "event", kind);
 	if (kind < 3)
@@ -563,8 +773,10 @@ static void cause_fault(struct order_world *world)
 		disturb_worker(world, worker);
 	else if (kind < 8)
 		unblock_keys(world);
-	else
+	else if (kind < 10)
 		repair(world);
+	else
+		operate(world, operations[kind - 10]);
 }
 
 /* ---- a run ---- */
@@ -591,10 +803,12 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 		blob_drop(fact.group_fact.bytes);
 		had_facts = true;
 	}
-	if (worker)
+	if (worker) {
 		turn_worker(world, worker);
-	else if (world->is_replicated)
+	} else if (world->is_replicated) {
 		stream_cluster_turn(&world->stream, node->place);
+		check_assignments(world, node->place);
+	}
 	return had_facts;
 }
 
@@ -621,6 +835,15 @@ static bool needs_turn(struct order_world *world, size_t place)
 	return due <= world->sim->now;
 }
 
+/* An edit rarely meets a batch by chance. */
+static void race_with_batch(struct order_world *world)
+{
+	const struct model_worker *worker = &world->worker[draw(world, WORKERS)];
+
+	if (worker->commands > 0 && worker->command->fails && worker->command->batch_size > 1 && draw(world, 2) == 0)
+		operate(world, OPERATION_EDIT);
+}
+
 static void on_tick(struct sim *sim, void *subject)
 {
 	struct order_world *world = subject;
@@ -634,6 +857,8 @@ static void on_tick(struct sim *sim, void *subject)
 		else if (stream_cluster_find_leader(&world->stream, &leader))
 			tick_leader(world, leader);
 	}
+	if (world->sim->now < FAULTS_UNTIL)
+		race_with_batch(world);
 	stream_cluster_step_disks(&world->stream);
 	for (size_t place = 0; place < sim->options.places; place++)
 		if (is_active(&sim->node[place]) && needs_turn(world, place))
@@ -645,7 +870,10 @@ static void settle(struct order_world *world, bool allows_blocked, const char *f
 {
 	msec deadline = world->sim->now + FINISH_WITHIN;
 
+	for (uint64_t offset = 0; offset < world->offered; offset++)
+		deadline += (msec)world->record[offset].failures * DELAY_MAX;
 	while (!world->stream.cluster.failure && !is_settled(world, allows_blocked)) {
+		operate(world, OPERATION_RESUME);
 		if (!allows_blocked)
 			unblock_keys(world);
 		sim_run_until(world->sim, world->sim->now + 500);
@@ -675,19 +903,24 @@ static void play(struct order_world *world)
 
 static void choose_workload(struct order_world *world)
 {
-	uint64_t keys = 2 + draw(world, KEYS - 1), failure_percent = draw(world, 6);
+	uint64_t keys = 2 + draw(world, KEYS - 1), failure_percent = draw(world, draw(world, 2) == 0 ? 6 : 30);
 
 	world->is_replicated = draw(world, 2) == 0;
 	if (draw(world, 6) > 0)
 		world->stream.timing = raft_timing_default; /* heartbeats are most of the cost of a seed */
 	world->mode = draw(world, 3) == 0 ? (struct group_mode){.order = ORDER_TOTAL}
 					  : (struct group_mode){ORDER_BY_KEY, .field = "k"};
-	world->mode.retry.attempts = 1 + (uint32_t)draw(world, 3);
+	if (world->is_replicated && draw(world, 3) == 0)
+		world->mode = (struct group_mode){.order = ORDER_NONE};
+	world->mode.retry = draw_policy(world);
 	world->long_percent = draw(world, 16);
 	world->offered = draw(world, 30);
 	for (struct model_record *record = world->record; record < world->record + RECORDS; record++) {
 		record->field = (uint8_t)draw(world, keys);
 		record->failures = draw(world, 100) < failure_percent ? 1 + draw(world, 4) : 0;
+		record->is_bad = record->failures > 0;
+		record->is_rejected = record->is_bad && draw(world, 4) == 0;
+		record->delay = draw(world, 4) == 0 ? (msec)draw(world, DELAY_MAX) : MSEC_NEVER;
 	}
 }
 

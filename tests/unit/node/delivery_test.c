@@ -30,6 +30,7 @@ static struct {
 	struct stored_group group;
 	struct buffer checkpoint;
 	enum task_outcome outcome; /* of each record that a group member gets */
+	const struct member_failure *failure; /* replaces the outcome, unless it is NULL */
 	size_t facts;
 	uint64_t marked;
 	uint64_t found; /* the answer to a search by time */
@@ -122,7 +123,10 @@ static void turn_reader(void)
 		for (uint64_t i = 0;
 			own->fact[rig.facts].kind == NODE_STREAM && fact->kind == CONSUMER_BATCH && i < fact->count; i++) {
 			rig.marked += fact->sequence + i < fact->again;
-			node_done(own->node, fact->link, fact->sequence + i, rig.outcome);
+			if (rig.failure != NULL)
+				node_fail(own->node, fact->link, fact->sequence + i, rig.failure);
+			else
+				node_done(own->node, fact->link, fact->sequence + i, rig.outcome);
 		}
 	}
 }
@@ -703,6 +707,102 @@ static void only_a_new_group_is_refused_without_memory(void **state)
 	expect(3, 10);
 }
 
+static void elect_upgraded(size_t n)
+{
+	elect(n);
+	delivery_set_capabilities(rig.replica[n].delivery, SKILL_GATE | SKILL_V0_8);
+}
+
+static void a_delay_survives_an_election_and_holds_back_no_other_record(void **state)
+{
+	(void)state;
+	elect_upgraded(FIRST);
+	rig.failure = &(struct member_failure){.failure = {.delay = 8000}};
+	consume((struct consumer_options){.room = 10});
+	run(1000);
+	expect(0, 10);
+	assert_int_equal(summary().waiting, 10);
+	rig.failure = NULL;
+	elect_upgraded(SECOND);
+	commit(5);
+	run(6900);
+	expect(10, 15);
+	run(2500);
+	expect(0, 10);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_BATCH).attempts, 1);
+	assert_int_equal(summary().backlog, 0);
+}
+
+static void a_rejection_fails_at_once_unless_the_record_ran_in_a_batch(void **state)
+{
+	struct member_failure failed = {{65, true, 1000, bytes_of_text("no such user")}, FAILED_BATCH_REST};
+	struct group_checkpoint checkpoint;
+
+	(void)state;
+	elect_upgraded(FIRST);
+	rig.failure = &failed;
+	consume((struct consumer_options){.room = 10, .batch = 10, .mode.retry.attempts = 9});
+	run(900);
+	assert_int_equal(summary().failed, 0);
+	failed.scope = FAILED_ALONE;
+	run(1000);
+	elect_upgraded(SECOND);
+	run(2000);
+	assert_int_equal(received(), 20);
+	assert_int_equal(checkpoint_decode(rig.group.checkpoint, &checkpoint), OK);
+	struct checkpoint_record last = checkpoint.records.record[9];
+
+	assert_true(last.state == CHECKPOINT_FAILED && last.attempts == 2 && last.status == 65);
+	assert_true(bytes_equal(failure_texts_get(checkpoint.errors, 9), failed.failure.error));
+	checkpoint_records_fini(&checkpoint.records);
+}
+
+static void before_the_end_of_the_upgrade_checkpoints_keep_their_format(void **state)
+{
+	(void)state;
+	struct consumer *member = consume((struct consumer_options){.room = 10, .mode.retry.backoff = {1, 1}});
+
+	run(500);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_LOST).reason, ERROR_OLDER_RELEASE);
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
+	rig.failure = &(struct member_failure){.failure = {1, false, MSEC_NEVER, bytes_of_text("why")}};
+	consume((struct consumer_options){.room = 10});
+	for (size_t i = 0; i < 20; i++) {
+		run(100);
+		assert_int_equal(checkpoint_needs(rig.group.checkpoint), 0);
+	}
+	assert_int_equal(summary().failed, 10);
+}
+
+static void only_the_first_member_sets_the_policy_and_the_stream_supplies_the_rest(void **state)
+{
+	(void)state;
+	elect_upgraded(FIRST);
+	struct consumer *member = consume((struct consumer_options){.room = 10, .mode.retry.attempts = 7});
+
+	run(500);
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
+	consume((struct consumer_options){.room = 10, .mode.retry = {3, {5, 5}}});
+	run(500);
+	delivery_set_retry(rig.replica[FIRST].delivery, (struct retry_policy){4, {20, 30}});
+	commit(1);
+	run(500);
+	struct streams_fact last = world_last_stream(rig.world, READER, CONSUMER_BATCH);
+
+	assert_true(last.attempts == 0 && last.policy.attempts == 7 && last.policy.backoff.last == 30);
+}
+
+static void an_idle_member_gets_a_whole_batch_at_once(void **state)
+{
+	(void)state;
+	elect_upgraded(FIRST);
+	consume((struct consumer_options){.room = 200, .batch = 200, .runs_commands = true});
+	run(2000);
+	commit(200);
+	run(500);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_BATCH).count, 200);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -732,6 +832,11 @@ int main(void)
 		TEST(an_idle_stream_releases_its_cache),
 		TEST(a_full_pool_releases_the_cache),
 		TEST(only_a_new_group_is_refused_without_memory),
+		TEST(a_delay_survives_an_election_and_holds_back_no_other_record),
+		TEST(a_rejection_fails_at_once_unless_the_record_ran_in_a_batch),
+		TEST(before_the_end_of_the_upgrade_checkpoints_keep_their_format),
+		TEST(only_the_first_member_sets_the_policy_and_the_stream_supplies_the_rest),
+		TEST(an_idle_member_gets_a_whole_batch_at_once),
 		TEST(another_producer_of_the_name_is_ignored),
 		TEST(a_consumer_does_not_move_to_another_raft_group),
 	};

@@ -66,9 +66,28 @@ static void kept_records_are_a_delay_only_if_they_fill_the_group(void **state)
 	ledger_fini(&ledger);
 }
 
+static void waiting_records_are_a_delay_only_if_they_fill_the_group(void **state)
+{
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 10);
+	struct account *account = ledger_open_account(&ledger, 0, NULL);
+
+	account->is_group = true;
+	add_record(account, '1');
+	account_delay(account, open_record_of(account->open.next), 1000);
+	assert_int_equal(judge(account, 0, false), DELAY_NONE);
+	assert_int_equal(judge(account, 0, true), DELAY_WAITING_LIMIT);
+	add_record(account, '2');
+	assert_int_equal(judge(account, 0, true), DELAY_NONE);
+	ledger_fini(&ledger);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_key_holds_a_full_group_only_while_it_does_not_advance),
+		cmocka_unit_test(waiting_records_are_a_delay_only_if_they_fill_the_group),
 		cmocka_unit_test(kept_records_are_a_delay_only_if_they_fill_the_group)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -192,6 +192,14 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	eventually sh -c 'mosaik-map load s <input'
 }
 
+@test "a restore of many short entries is refused at the quota" {
+	daemon 'vec source' 'vec s --quota 64K'
+	seq 2000 | mosaik-vec load source
+	mosaik-backup save saved source
+	refused mosaik-backup restore saved vec:source --into s
+	[ "$(mosaik-vec len s)" = 0 ]
+}
+
 @test "a resource limit is found without an option, and a size needs its unit" {
 	run -64 mosaik-map serve s --memory-limit 512
 	[ -z "$SANITIZED" ] || skip "a sanitizer maps more memory than that"

@@ -223,6 +223,8 @@ static uint64_t of_command(struct estimate *estimate, uint64_t op, size_t size)
 		return of_added_jobs(estimate);
 	case STAGING_PART:
 		return size;
+	case STAGING_COMMIT: /* short entries take far more than their part, so the store may be above its limit by now */
+		return staging_size(estimate->self->staging) > 0;
 	case REVISION_TRANSACTION:
 		estimate->has_ttl = cbor_uint(&estimate->in) > 0;
 		return of_transaction(estimate);

@@ -97,6 +97,40 @@ is_intact() {
 	is_intact
 }
 
+@test "create with --replicas waits for the voters of an edit that is under way" {
+	three
+	mosaik map create conf --replicas 1
+	background mosaik map edit conf --replicas 3
+	eventually has_column conf replicas 3
+	mosaik map create conf --replicas 3
+	[ "$(mosaik map status conf -o voters)" = 3 ]
+}
+
+@test "an edit of the replicas of a served store does not wait for a pool" {
+	ready mosaik-bootstrap -q --data data --serve 'map conf --expect 1' >/dev/null
+	mosaik map put conf k v -w "$(scaled 20)"
+	run -65 mosaik map edit conf --replicas 3
+	[[ $output == *'error[served]'* ]]
+}
+
+@test "status stays healthy while stores are created and destroyed" {
+	three
+	mosaik map create conf
+	eventually mosaik status
+	churn() {
+		for n in 1 2 3 4 5 6; do
+			mosaik map create -q "scratch$n" && mosaik map put "scratch$n" k v && mosaik map destroy "scratch$n" --force ||
+				return
+		done
+	}
+	(churn; echo $? >churned) &
+	for ((checks = 0; checks < 2000; checks++)); do
+		mosaik status
+		[ ! -s churned ] || break
+	done
+	[ "$(<churned)" = 0 ]
+}
+
 @test "rebalance uses a new host and its zone, also for a store with one replica" {
 	three --zone a
 	for n in 1 2; do mosaik map create "m$n"; done

@@ -52,8 +52,11 @@ int placement_wait_for_creation(struct remote *remote, const struct pool_call *c
 {
 	int status = await_writable(remote, record, until);
 
-	return status == EXIT_YES && pool_call_needs_settings(call) ? compare_settings(remote, &call->progress, record)
-								    : status;
+	if (status == EXIT_YES && pool_call_needs_settings(call))
+		status = compare_settings(remote, &call->progress, record);
+	if (status != EXIT_YES || !store_settings_has(&call->progress.compared, SETTING_REPLICAS))
+		return status;
+	return placement_wait_for_voters(remote, &call->progress.request.spec, until);
 }
 
 int placement_wait_for_voters(struct remote *remote, const struct pool_spec *spec, msec until)

@@ -9,7 +9,7 @@
 #include "cmd/shared/client/remote.h"
 #include "stores/pool/pool_call.h"
 
-/* The store must accept writes, and have the compared settings. call: it has ended with POOL_DONE and this record. */
+/* The store must accept writes, and have the compared settings and voters. call: it ended with POOL_DONE and this record. */
 int placement_wait_for_creation(struct remote *remote, const struct pool_call *call, const struct pool_record *record,
 	msec until);
 int placement_wait_for_voters(struct remote *remote, const struct pool_spec *spec, msec until);

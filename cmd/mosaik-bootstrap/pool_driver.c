@@ -69,37 +69,49 @@ static struct pool_log inspect_log(const struct group *group)
 	return log;
 }
 
+static struct replica_status glance_at_replica(void *self, void *replica)
+{
+	const struct group *group = stores_group(replica);
+	struct replica_status status = {.fitness = stores_fitness(replica)};
+
+	(void)self;
+	if (group) {
+		status.leads = group_role_is_current_leader(group);
+		status.rival = group_role_has_heir(group) ? RIVAL_IS_HEIR : RIVAL_NONE;
+		status.size = (struct pool_size){group_disk(group)->used, group_memory_state_size(group)};
+	}
+	return status;
+}
+
 static struct replica_status inspect_replica(void *self, void *replica)
 {
 	const struct group *group = stores_group(replica);
+	struct replica_status status = glance_at_replica(self, replica);
 
-	(void)self;
-	if (!group)
-		return (struct replica_status){.has_no_vote = stores_was_closed_without_vote(replica),
-			.fitness = stores_fitness(replica),
-			.has_line = stores_has_ignored_line(replica),
-			.departure = stores_departure(replica)};
+	status.has_line = stores_has_ignored_line(replica);
+	if (!group) {
+		status.has_no_vote = stores_was_closed_without_vote(replica);
+		status.departure = stores_departure(replica);
+		return status;
+	}
 	const struct group_role role = group_role(group);
-	bool leads = group_role_is_current_leader(group);
 	enum readiness readiness = group_role_readiness(group);
 	const struct group_copy copy = group_role_copy(group);
 	bool is_unused = store_host_may_be_destroyed(stores_host(replica));
 
-	return (struct replica_status){.has_history = role.has_entries,
-		.leads = leads,
-		.is_unused = leads && is_unused,
-		.content = role.is_final || (is_unused && copy.is_applied) ? CONTENT_IS_VOID : CONTENT_MAY_BE_DATA,
-		.history = role.lineage,
-		.last = copy.last,
-		.is_sole_voter = copy.is_sole_voter,
-		.has_rival = copy.histories > 1,
-		.is_final = role.is_final,
-		.log = inspect_log(group),
-		.has_no_vote = !role.is_voter,
-		.fitness = stores_fitness(replica),
-		.size = {group_disk(group)->used, group_memory_use(group).state},
-		.has_line = stores_has_ignored_line(replica),
-		.is_complete = role.is_online && (readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE)};
+	status.has_history = role.has_entries;
+	status.is_unused = status.leads && is_unused;
+	status.content = role.is_final || (is_unused && copy.is_applied) ? CONTENT_IS_VOID : CONTENT_MAY_BE_DATA;
+	status.history = role.lineage;
+	status.last = copy.last;
+	status.is_sole_voter = copy.is_sole_voter;
+	if (status.rival == RIVAL_NONE && copy.histories > 1)
+		status.rival = RIVAL_CONFLICTS;
+	status.is_final = role.is_final;
+	status.log = inspect_log(group);
+	status.has_no_vote = !role.is_voter;
+	status.is_complete = role.is_online && (readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE);
+	return status;
 }
 
 static enum pool_membership find_member(void *self, void *replica, const struct id *peer)
@@ -138,6 +150,21 @@ static void set_sole_voter(void *self, void *replica, enum raft_sole_voter setti
 
 	if (group && group_role_set_sole_voter(group, ((struct pool_service *)self)->now, setting))
 		stores_wake(replica);
+}
+
+static void set_heir(void *self, void *replica, const struct heir *heir)
+{
+	struct group *group = stores_group(replica);
+
+	if (group && group_role_set_heir(group, ((struct pool_service *)self)->now, heir))
+		stores_wake(replica);
+}
+
+static void set_floor(void *self, void *replica, uint8_t voters)
+{
+	(void)self;
+	if (stores_group(replica))
+		group_role_set_floor(stores_group(replica), voters);
 }
 
 static void finalize_replica(void *self, void *replica)
@@ -245,8 +272,11 @@ static void announce_replaced(void *self, const struct id *peer)
 const struct pool_driver_ops pool_driver = {.open = open_replica,
 	.update = update_replica,
 	.inspect = inspect_replica,
+	.glance = glance_at_replica,
 	.membership = find_member,
 	.set_sole_voter = set_sole_voter,
+	.set_heir = set_heir,
+	.set_floor = set_floor,
 	.finalize = finalize_replica,
 	.add_settings = add_settings,
 	.hand_over = hand_over,

@@ -89,6 +89,8 @@ static const char *const fault_texts[POOL_FAULTS] = {
 	[POOL_FAULT_DISK] = "cannot be stored or deleted here: ",
 	[POOL_FAULT_OUTDATED] = "has an outdated copy here; start its other hosts. Only if they are lost, recover it; "
 				"see 'An outdated copy' in mosaik-pool(7)",
+	[POOL_FAULT_REMOVED] = "is not served here, because it was recovered elsewhere, and its old hosts were removed; "
+			       "see 'Lost hosts return' in mosaik-recovery(7)",
 	[POOL_FAULT_ANNOUNCED] = "is not served here, because another daemon reports it as destroyed; start the daemons "
 				 "that are down, so that the pool can delete it",
 	[POOL_FAULT_UNCONFIRMED] = "is not served here: it may have been destroyed while this host was down. "
@@ -358,7 +360,7 @@ void pool_service_on_fact(struct pool_service *pool, msec now, const struct node
 
 	if (!id_equal(&fact->group, &pool->network.registry)) {
 		if (event->kind == GROUP_ONLINE || event->kind == GROUP_LEADER || event->kind == GROUP_VOTERS ||
-			event->kind == GROUP_SETTINGS || event->kind == GROUP_GATE_OPENED)
+			event->kind == GROUP_SETTINGS || event->kind == GROUP_GATE_OPENED || event->kind == GROUP_CONFLICT)
 			pool_agent_wake(&pool->agent, now);
 	} else if (event->kind == GROUP_MESSAGE) {
 		pool_peers_on_message(&pool->peers, now, pool->registry, event);

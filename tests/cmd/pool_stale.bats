@@ -45,6 +45,70 @@ scale_after_snapshot() {
 	eventually is_split
 }
 
+# Leaves h1 with a recovered map that has fewer commands than the history on the stopped hosts h2 and h3.
+recover_and_remove() {
+	three
+	mosaik map create conf
+	mosaik map put conf k old
+	eventually mosaik status
+	stop h1
+	for n in 1 2 3 4 5 6 7 8; do mosaik map put conf "unseen$n" v -w "$(scaled 20)"; done
+	for host in h2 h3; do stop "$host"; done
+	mosaik node recover --data h1 --from-survivors
+	start h1 --expect 3
+	mosaik map put conf k new -w "$(scaled 20)"
+	for host in h2 h3; do eventually mosaik node remove "$host"; done
+	eventually has_column conf hosts h1
+	for host in h2 h3; do start "$host" --expect 3; done
+	eventually old_history
+}
+
+old_history() { mosaik map status conf | sed -n 's/^conflict.\([0-9a-f]*\): 9 commands, 3 voters.*does not serve$/\1/p' | grep .; }
+is_not_served() { grep "map 'conf' is not served here, because it was recovered elsewhere" "$1.err"; }
+
+@test "removed hosts that return keep their longer history, but do not serve it" {
+	recover_and_remove
+	for host in h2 h3; do eventually is_not_served "$host"; done
+	[ "$(mosaik map get conf k)" = new ]
+	mosaik status | grep "^split.*conf"
+	mosaik map dump conf --history "$(old_history)" | grep unseen8
+	stop h1
+	run ! mosaik map put conf k lost -W 7 # longer than a profile is valid
+	start h1 --expect 3
+	eventually old_history
+	eventually mosaik map resolve conf --discard "$(old_history)"
+	[ "$(mosaik map get conf k -w "$(scaled 20)")" = new ]
+}
+
+@test "removed hosts serve again when the recovered history is discarded" {
+	recover_and_remove
+	recovered=$(mosaik map status conf | sed -n 's/^conflict.\([0-9a-f]*\):.*serves clients$/\1/p')
+	eventually mosaik map resolve conf --discard "$recovered"
+	is_old() { [ "$(mosaik map get conf k)" = old ]; }
+	eventually is_old
+	mosaik map put conf k again -w "$(scaled 20)"
+}
+
+@test "removed hosts learn from the registry that a store was recovered, while its host is down" {
+	three -t first
+	mosaik stream create orders --on first
+	for host in h4 h5; do start "$host" --expect 3; done
+	eventually has_voter_set 5 mosaik group status --pool
+	for host in h1 h2 h3; do stop "$host"; done
+	mosaik stream recover orders --data h1 --from-survivors
+	start h1 --expect 3 -t first
+	mosaik produce --replicated orders -m new -w "$(scaled 20)"
+	for host in h2 h3; do eventually mosaik node remove "$host"; done
+	eventually has_column orders hosts h1
+	stop h1
+	for host in h2 h3; do start "$host" --expect 3 -t first; done
+	for host in h2 h3; do eventually grep "stream 'orders' is not served here, because it was recovered" "$host.err"; done
+	run ! mosaik produce --replicated orders -m lost -W 2
+	start h1 --expect 3 -t first
+	has_only_new() { [ "$(mosaik consume orders --from begin --to end)" = new ]; }
+	eventually has_only_new
+}
+
 @test "a returning host deletes a destroyed store without a quorum of the registry" {
 	three
 	start h4 --expect 3 -t old

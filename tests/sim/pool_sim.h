@@ -78,7 +78,7 @@ struct sim_replica {
 	struct sim_pool_host *leader; /* NULL: none */
 	enum raft_sole_voter sole_voter;
 	struct store_settings added; /* of a leader: for its next entry */
-	uint8_t handover;
+	uint8_t handover, floor;
 	enum pool_departure departure;
 	unsigned dismissed; /* of a leader: a bit for each voter that it must remove */
 	enum sim_excuse excuse; /* of a leader: for its entries beside the trunk */

@@ -112,7 +112,7 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	status.log = (struct pool_log){last->index, u64_max(last->configuration, last->edited), last->settings,
 		host->sim->capabilities != 0};
 	status.is_sole_voter = last->voters == 1 && !status.has_no_vote;
-	status.has_rival = pool_group_is_split(host, index_of(host, own));
+	status.rival = pool_group_is_split(host, index_of(host, own)) ? RIVAL_CONFLICTS : RIVAL_NONE;
 	status.is_final = last->is_final;
 	status.is_complete = own->leader != NULL;
 	return status;
@@ -162,6 +162,20 @@ static void set_sole_voter(void *self, void *replica, enum raft_sole_voter setti
 {
 	(void)self;
 	((struct sim_replica *)replica)->sole_voter = setting;
+}
+
+/* The model recovers a store only after the faults, from its best copy. */
+static void set_heir(void *self, void *replica, const struct heir *heir)
+{
+	(void)replica;
+	pool_sim_require(((struct sim_pool_host *)self)->sim, id_is_zero(&heir->lineage),
+		"a history without a recovery is an heir");
+}
+
+static void set_floor(void *self, void *replica, uint8_t voters)
+{
+	(void)self;
+	((struct sim_replica *)replica)->floor = voters;
 }
 
 static void add_settings(void *self, void *replica, const struct store_settings *settings)
@@ -268,8 +282,11 @@ static void announce_replaced(void *self, const struct id *peer)
 static const struct pool_driver_ops driver = {.open = open_replica,
 	.update = update_replica,
 	.inspect = inspect_replica,
+	.glance = inspect_replica,
 	.membership = find_member,
 	.set_sole_voter = set_sole_voter,
+	.set_heir = set_heir,
+	.set_floor = set_floor,
 	.finalize = finalize_replica,
 	.add_settings = add_settings,
 	.hand_over = hand_over,

@@ -297,6 +297,8 @@ static void choose_voters(struct sim_pool_host *leader, size_t n)
 	if (next.voters == 0)
 		return;
 	next.voters -= next.voters % 2 == 0;
+	if (next.voters < last->voters && next.voters < leader->replica[n].floor)
+		return;
 	for (size_t i = 0; i < next.voters; i++)
 		kept += pool_log_has_voter(last, next.voter[i].incarnation);
 	if ((kept != next.voters || next.voters != last->voters) && count_votes(leader, n, &next) > next.voters / 2)

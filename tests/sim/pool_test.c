@@ -457,20 +457,6 @@ static void rescue_store(struct pool_sim *sim, size_t n)
 	(void)pool_sim_request(sim->host, &client);
 }
 
-/* A path that was discarded may have left a higher index in the record, which wins until the log has passed it. */
-static void overtake_record(struct pool_sim *sim, size_t n)
-{
-	const struct store_settings edit = {0};
-	struct sim_pool_host *leader = pool_group_trunk_leader(sim, n);
-	struct pool_record record;
-
-	if (!leader || !sim->store[n].has_forked ||
-		!registry_get(registry_of(&leader->registry), sim->store[n].generation, &record))
-		return;
-	for (uint64_t index = sim->store[n].head->index; index <= record.index; index++)
-		(void)pool_group_edit(leader, n, &edit);
-}
-
 static void check_store(struct pool_sim *sim, size_t n)
 {
 	const struct registry *registry = registry_of(&sim->host[0].registry);
@@ -556,8 +542,6 @@ static void end_faults(struct pool_sim *sim)
 	}
 	for (size_t round = 0; round < 3; round++) {
 		finish_adoptions(sim);
-		for (size_t n = 0; n < sim->stores; n++)
-			overtake_record(sim, n);
 		stay_calm(sim);
 	}
 	for (size_t n = 0; n < sim->stores; n++)

@@ -14,6 +14,7 @@ void lineage_init(struct lineage *lineage, bool always_merges)
 void lineage_restart(struct lineage *lineage)
 {
 	lineage->rivals = 0;
+	lineage->heard_heir = (struct heir){0};
 	lineage->ordered = (struct id){{0}};
 	lineage->frozen_at = MSEC_NEVER;
 	lineage->discard_since = lineage->discard_until = 0;
@@ -132,6 +133,8 @@ static enum lineage_verdict verdict_on(const struct rival *rival, msec now, cons
 	/* A merge needs a leader on both sides. One that does not happen is reported as a conflict, and may still happen. */
 	if (may_merge && we_can && it_can && rival->verdict == LINEAGE_MERGING && now < rival->since + MERGE_WITHIN)
 		return LINEAGE_MERGING;
+	if (profile_is_heir_of(ours, theirs) || profile_is_heir_of(theirs, ours))
+		return profile_is_heir_of(ours, theirs) ? LINEAGE_WE_SERVE : LINEAGE_RIVAL_SERVES;
 	/* An empty history would only hide that the data is elsewhere. */
 	if ((ours->position == 0) != (theirs->position == 0))
 		return ours->position == 0 ? LINEAGE_RIVAL_SERVES : LINEAGE_WE_SERVE;

@@ -26,6 +26,7 @@
 #define GROUPS_LINEAGE_H
 
 #include "core/base/time.h"
+#include "consensus/lineage/heir.h"
 #include "consensus/lineage/profile.h"
 #include "consensus/state/replica.h"
 
@@ -73,6 +74,8 @@ struct lineage {
 	struct id vacated;               /* equals `ordered` once all connected members have left that history */
 	struct dissolved dissolved[LINEAGE_DISSOLVED_MAX];   /* kept so that their members can be told */
 	size_t dissolved_next;
+	struct heir recorded_heir;       /* according to the owner of the group */
+	struct heir heard_heir;          /* according to a profile; it outlasts the rival */
 };
 
 void lineage_init(struct lineage *lineage, bool always_merges);

@@ -156,6 +156,20 @@ bool lineage_id_is_related(const struct id *one, const struct id *other)
 	return lineage_id_created(one) == lineage_id_created(other);
 }
 
+bool lineage_id_is_recovered(const struct id *lineage)
+{
+	return get(lineage, marker_field) == MARKER_FORK;
+}
+
+bool lineage_id_descends_from(const struct id *fork, const struct id *ancestor)
+{
+	if (!lineage_id_is_recovered(fork))
+		return false;
+	bool is_bootstrap = get(ancestor, marker_field) == MARKER_BOOTSTRAP && !lineage_id_is_contradicted(ancestor);
+
+	return get(fork, parent_field) == parent_hash(ancestor) || (is_bootstrap && lineage_id_is_related(fork, ancestor));
+}
+
 bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64_t position)
 {
 	return get(fork, marker_field) == MARKER_FORK && get(fork, position_field) == position &&

@@ -48,6 +48,9 @@ bool lineage_id_is_unrequested(const struct id *lineage);
 msec lineage_id_created(const struct id *lineage);
 /* Whether both may stem from one bootstrap. That is assumed if older versions created both. */
 bool lineage_id_is_related(const struct id *one, const struct id *other);
+bool lineage_id_is_recovered(const struct id *lineage);
+/* Whether `recover` has forked `fork` from `ancestor`. An id shows only two ancestors: its parent, and the bootstrap. */
+bool lineage_id_descends_from(const struct id *fork, const struct id *ancestor);
 /* Whether `fork` was forked from `parent` at `position`. */
 bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64_t position);
 /* Whether `lineage` is `other`, or was forked from it at `position` or later. */

@@ -10,7 +10,16 @@
 #define ITEMS 7
 #define ITEMS_MAX 32
 
-enum profile_flag { ON_DISK = 1, HAS_LEADER = 2, CONFIRMED = 4, FROZEN = 8, REDIRECTS = 16, ENDING = 32, RESTORED = 64 };
+enum profile_flag {
+	ON_DISK = 1,
+	HAS_LEADER = 2,
+	CONFIRMED = 4,
+	FROZEN = 8,
+	REDIRECTS = 16,
+	ENDING = 32,
+	RESTORED = 64,
+	IS_HEIR = 128
+};
 
 static unsigned flag(bool is_set, enum profile_flag which)
 {
@@ -29,7 +38,7 @@ void profile_put(struct buffer *out, const struct profile *profile)
 	cbor_put_uint(out,
 		flag(profile->on_disk, ON_DISK) | flag(profile->has_leader, HAS_LEADER) | flag(profile->confirmed, CONFIRMED) |
 			flag(profile->frozen, FROZEN) | flag(profile->redirects, REDIRECTS) | flag(profile->ending, ENDING) |
-			flag(profile->restored, RESTORED));
+			flag(profile->restored, RESTORED) | flag(profile->is_heir, IS_HEIR));
 }
 
 struct profile profile_get(struct cbor *in)
@@ -52,6 +61,7 @@ struct profile profile_get(struct cbor *in)
 	profile.redirects = (flags & REDIRECTS) != 0;
 	profile.ending = (flags & ENDING) != 0;
 	profile.restored = (flags & RESTORED) != 0;
+	profile.is_heir = (flags & IS_HEIR) != 0;
 	if (items < ITEMS)
 		cbor_fail(in);
 	for (size_t i = ITEMS; i < items; i++)
@@ -94,6 +104,11 @@ static bool is_established(const struct profile *profile, const struct profile *
 static bool supersedes(const struct profile *profile, const struct profile *other)
 {
 	return profile->restored && profile_created(profile) > profile_created(other) && profile->voters >= other->voters;
+}
+
+bool profile_is_heir_of(const struct profile *a, const struct profile *b)
+{
+	return a->is_heir && lineage_id_descends_from(&a->lineage, &b->lineage);
 }
 
 bool profile_takes_precedence(const struct profile *a, const struct profile *b)

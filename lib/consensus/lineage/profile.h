@@ -16,15 +16,16 @@ struct profile {
 	uint64_t position;    /* commands in the history */
 	struct id state_hash; /* at that position; zero: not known */
 	uint64_t index;       /* entries that the sender has applied */
-	uint64_t echo;        /* confirmed: the highest `index` received from the addressee's history before the read started */
+	uint64_t echo; /* confirmed: the highest `index` received from the addressee's history before the read started */
 	uint8_t voters;
-	bool on_disk;         /* false only if all members are known to be in memory */
+	bool on_disk; /* false only if all members are known to be in memory */
 	bool has_leader;
-	bool confirmed;       /* it comes from the leader, after a linearizable read */
+	bool confirmed; /* it comes from the leader, after a linearizable read */
 	bool frozen;
-	bool redirects;       /* the sender redirects its clients to another history */
-	bool ending;          /* the sender is leaving the history, and has not been able to archive it yet */
-	bool restored;        /* it continues the data of an earlier history; only streams record that */
+	bool redirects; /* the sender redirects its clients to another history */
+	bool ending; /* the sender is leaving the history, and has not been able to archive it yet */
+	bool restored; /* it continues the data of an earlier history; only streams record that */
+	bool is_heir; /* see heir.h */
 };
 
 /* One CBOR array. Items that a later version appends are skipped. If anything is wrong, `in` fails. */
@@ -37,6 +38,8 @@ msec profile_created(const struct profile *profile);
 bool profile_is_weaker(const struct profile *a, const struct profile *b);
 /* The veto: whether `ours` may give way to `other` without an operator's order. */
 bool profile_may_give_way(const struct profile *ours, const struct profile *other);
+/* Whether `a` is the heir of `b`, and so serves clients even without a leader. */
+bool profile_is_heir_of(const struct profile *a, const struct profile *b);
 /* Whether `a` serves clients in a conflict with `b`, if both have a leader. Exactly one of the two does. */
 bool profile_takes_precedence(const struct profile *a, const struct profile *b);
 

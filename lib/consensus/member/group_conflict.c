@@ -8,6 +8,7 @@
 #include "consensus/member/group_internal.h"
 
 #include "consensus/lineage/lineage_id.h"
+#include "consensus/member/group_role.h"
 #include "core/wire/cbor.h"
 
 static bool is_in(const struct group_peer *peer, const struct id *lineage)
@@ -81,6 +82,7 @@ static struct profile applied_profile(const struct group *group)
 		.redirects = group->redirects,
 		.ending = group->ending.is_delayed,
 		.restored = group->annex.status.is_restored,
+		.is_heir = id_equal(&group->lineage.recorded_heir.lineage, raft_lineage(group->raft)),
 	};
 }
 
@@ -229,6 +231,27 @@ static size_t count_conflicts(const struct group *group)
 	return count;
 }
 
+static bool has_any_host(const struct group *group, const struct heir *heir)
+{
+	for (const struct id *host = heir->host; host < heir->host + heir->hosts; host++) {
+		const struct group_peer *peer = id_table_get(&group->peers, host);
+
+		if (id_equal(host, &group->self.peer) || (peer != NULL && is_in(peer, raft_lineage(group->raft))))
+			return true;
+	}
+	return false;
+}
+
+static bool yields_to(const struct group *group, const struct heir *heir)
+{
+	return lineage_id_descends_from(&heir->lineage, raft_lineage(group->raft)) && !has_any_host(group, heir);
+}
+
+bool group_role_has_heir(const struct group *group)
+{
+	return yields_to(group, &group->lineage.recorded_heir) || yields_to(group, &group->lineage.heard_heir);
+}
+
 static void judge(struct group *group)
 {
 	struct profile ours;
@@ -238,10 +261,23 @@ static void judge(struct group *group)
 		return;
 	ours = logged_profile(group);
 	changed = lineage_judge(&group->lineage, group->now, &ours);
-	set_redirects(group, lineage_serving(&group->lineage) != NULL);
+	if (has_any_host(group, &group->lineage.heard_heir))
+		group->lineage.heard_heir = (struct heir){0};
+	set_redirects(group, lineage_serving(&group->lineage) != NULL || group_role_has_heir(group));
 	if (changed || count_conflicts(group) != group->conflicts)
 		group_tell(group, GROUP_CONFLICT);
 	group->conflicts = count_conflicts(group);
+}
+
+bool group_role_set_heir(struct group *group, msec now, const struct heir *heir)
+{
+	if (memcmp(heir, &group->lineage.recorded_heir, sizeof *heir) == 0)
+		return false;
+	group->now = group->meeting_at = now;
+	group->lineage.recorded_heir = *heir;
+	group->dirty = true;
+	judge(group);
+	return true;
 }
 
 bool group_redirects(const struct group *group)
@@ -449,7 +485,7 @@ static void on_profile(struct group *group, const struct profile *other, unsigne
 		announce_merge(group, rival);
 }
 
-static enum error receive_profile(struct group *group, const struct group_message *message)
+static enum error receive_profile(struct group *group, const struct group_peer *peer, const struct group_message *message)
 {
 	struct profile other;
 	struct cbor in;
@@ -458,6 +494,8 @@ static enum error receive_profile(struct group *group, const struct group_messag
 	other = profile_get(&in);
 	if (cbor_end(&in) != OK || !id_equal(&other.lineage, &message->lineage))
 		return ERROR_MALFORMED;
+	if (other.is_heir && is_in(peer, &other.lineage) && lineage_id_descends_from(&other.lineage, raft_lineage(group->raft)))
+		group->lineage.heard_heir = (struct heir){other.lineage, 1, {peer->id}};
 	on_profile(group, &other, message->number != 0 ? LINEAGE_RELAYED : 0);
 	return OK;
 }
@@ -492,7 +530,7 @@ enum error group_meeting_receive(struct group *group, const struct group_peer *p
 	bool is_about_ours = id_equal(&message->lineage, raft_lineage(group->raft)) && !group->ending.is_archiving;
 
 	if (message->kind == MESSAGE_PROFILE)
-		return receive_profile(group, message);
+		return receive_profile(group, peer, message);
 	if (message->kind == MESSAGE_STATEMENT && group->lineage.always_merges)
 		receive_statement(group, message);
 	else if (message->kind == MESSAGE_DISSOLVED && is_about_ours)
@@ -508,7 +546,7 @@ enum error group_meeting_receive(struct group *group, const struct group_peer *p
 
 void group_meeting_soon(struct group *group)
 {
-	if (sees_other_history(group) || group->conflicts > 0)
+	if (sees_other_history(group) || group->conflicts > 0 || group->redirects)
 		group->meeting_at = group->now;
 }
 
@@ -540,8 +578,9 @@ void group_meeting_tick(struct group *group)
 		send_unconfirmed(group);
 	judge(group);
 	group_peers_to_raft(group); /* a leader that redirects holds back new members */
-	group->meeting_at = sees_other_history(group) || group->lineage.rivals > 0 ? group->now + LINEAGE_PROFILE_EVERY
-										   : MSEC_NEVER;
+	group->meeting_at = sees_other_history(group) || group->lineage.rivals > 0 || group->redirects
+		? group->now + LINEAGE_PROFILE_EVERY
+		: MSEC_NEVER;
 	if (!group->ending.is_archiving)
 		discard_without_leader(group);
 }

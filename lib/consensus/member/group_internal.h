@@ -585,7 +585,6 @@ void group_health_fini(struct group *group);
 /* ---- group_memory.c ---- */
 
 void group_memory_init(struct group *group);
-uint64_t group_memory_state_size(const struct group *group);   /* bytes; see state_ops.size */
 uint64_t group_memory_growth_of_all(const struct group *group, struct bytes commands);   /* a CBOR sequence */
 void group_memory_propose(struct group *group, uint64_t ticket, struct bytes command, uint64_t growth);   /* to the handle */
 void group_memory_applied(struct group *group, struct bytes commands);   /* a CBOR sequence */

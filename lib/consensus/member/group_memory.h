@@ -46,6 +46,7 @@ enum memory_binding { BINDS_ALWAYS, BINDS_AS_VOTER /* for a copy that may not st
 void group_memory_set_binding(struct group *group, enum memory_binding binding);
 /* Before the first call, this member has no limit and announces none. Returns whether a tick is due now. */
 bool group_memory_set_share(struct group *group, const struct memory_share *share);
+uint64_t group_memory_state_size(const struct group *group); /* bytes; see state_ops.size */
 struct memory_use group_memory_use(const struct group *group); /* O(1) */
 const struct voter_budgets *group_memory_voters(const struct group *group); /* borrowed until the next turn */
 uint64_t group_memory_log_max(const struct group *group); /* of the share; a stream scales its buffers by it */

@@ -242,6 +242,11 @@ struct group_copy group_role_copy(const struct group *group)
 		.is_applied = is_applied(group)};
 }
 
+void group_role_set_floor(struct group *group, size_t voters)
+{
+	raft_autopilot_set_floor(group->raft, voters);
+}
+
 bool group_role_set_sole_voter(struct group *group, msec now, enum raft_sole_voter setting)
 {
 	if (!raft_election_set_sole_voter(group->raft, now, setting))

@@ -4,6 +4,7 @@
 #ifndef GROUPS_GROUP_ROLE_H
 #define GROUPS_GROUP_ROLE_H
 
+#include "consensus/lineage/heir.h"
 #include "consensus/member/group.h"
 #include "consensus/raft/raft_tuning.h"
 #include "consensus/raft/raft_zones.h"
@@ -88,6 +89,7 @@ const char *readiness_text(enum readiness readiness); /* follows the name of the
 void group_role_set_reluctance(struct group *group, unsigned factor);
 void group_role_set_zones(struct group *group, struct raft_zones zones);
 void group_role_limit_reluctant(struct group *group); /* to RELUCTANT_VOTERS_ONE of raft/raft_tuning.h */
+void group_role_set_floor(struct group *group, size_t voters); /* raft_autopilot_set_floor, until it discards its log */
 
 /*
  * Makes the next `count` calls of group_propose, whose encoded commands total `size` bytes, share one log entry. The calls
@@ -131,6 +133,10 @@ struct group_copy {
 struct group_copy group_role_copy(const struct group *group);
 /* See raft_election_set_sole_voter. The setting lasts until this member discards its log. */
 bool group_role_set_sole_voter(struct group *group, msec now, enum raft_sole_voter setting);
+
+/* These two are in group_conflict.c; see lineage/heir.h. */
+bool group_role_set_heir(struct group *group, msec now, const struct heir *heir); /* returns whether it has changed */
+bool group_role_has_heir(const struct group *group); /* our history redirects its clients for that reason */
 
 /*
  * Gives the owner of another member the fact GROUP_MESSAGE. That needs no quorum and no common history, and the message may be

@@ -418,6 +418,8 @@ static bool is_allowed(const struct raft *raft, const struct plan *plan)
 		return false;
 	if (plan->silent_replaced > (before->count - 1u) / 2)
 		return false;
+	if (plan->count < before->count && plan->count < raft->voters_floor)
+		return false;
 	/* B22: an odd set gets smaller only if somebody left or was declared dead. A rebooting voter comes back. */
 	if (plan->count < before->count && plan->lowering == 0 && before->count % 2 != 0)
 		return false;
@@ -544,6 +546,11 @@ static void forget_declarations(struct raft *raft)
 void raft_autopilot_limit_reluctant(struct raft *raft, enum raft_reluctant_voters limit)
 {
 	raft->reluctant_voters = limit;
+}
+
+void raft_autopilot_set_floor(struct raft *raft, size_t voters)
+{
+	raft->voters_floor = voters;
 }
 
 void raft_autopilot_tick(struct raft *raft)

@@ -139,6 +139,7 @@ struct raft {
 	raft_pacer *pacer;           /* may be NULL */
 	void *pacer_owner;
 	enum raft_reluctant_voters reluctant_voters;
+	size_t voters_floor;
 	struct raft_zones zones;
 	unsigned reluctance;         /* see raft_tuning.h; 0: the default */
 	struct rng rng;

@@ -41,6 +41,8 @@ msec raft_persisting_since(const struct raft *raft); /* the start of the unfinis
  */
 enum raft_reluctant_voters { RELUCTANT_VOTERS_ANY, RELUCTANT_VOTERS_ONE };
 void raft_autopilot_limit_reluctant(struct raft *raft, enum raft_reluctant_voters limit);
+/* Keeps a leader from shrinking the voters below this number, for an owner that knows of a standby. 0: no limit. */
+void raft_autopilot_set_floor(struct raft *raft, size_t voters);
 
 /*
  * Drops the oldest entries from memory, but not from storage, until the log takes at most `size_max` bytes. It keeps every

@@ -246,11 +246,26 @@ static uint64_t weight_of(const struct tombstones *set)
 	return set->by_time.weight + set->by_generation.weight;
 }
 
+/* value: the bytes that the table owns for each key. */
+static uint64_t size_of_numbers(const struct number_table *table, size_t value)
+{
+	return table->capacity * sizeof *table->slot + table->count * value;
+}
+
+static uint64_t size_of_times(const struct id_table *table)
+{
+	return table->capacity * sizeof *table->slot + table->count * sizeof(msec);
+}
+
 uint64_t pool_agent_memory(const struct pool_agent *agent)
 {
 	return weight_of(&agent->memory.tombstones) + weight_of(&agent->doomed) +
-		agent->copies.count * sizeof(struct pool_copy) +
-		(agent->copies.count + agent->moved.count) * 2 * sizeof *agent->copies.slot;
+		size_of_numbers(&agent->copies, sizeof(struct pool_copy)) + size_of_numbers(&agent->moved, 0) +
+		size_of_numbers(&agent->memory.unconfirmed, 0) + size_of_numbers(&agent->refused, sizeof(msec)) +
+		size_of_numbers(&agent->reports.stores, sizeof(struct pool_report)) +
+		size_of_numbers(&agent->gossip.merged, 0) + size_of_numbers(&agent->gossip.announced, 0) +
+		size_of_times(&agent->absences.since) + size_of_times(&agent->waits.since) +
+		size_of_times(&agent->waits.earlier);
 }
 
 bool pool_agent_has_opened(const struct pool_agent *agent)

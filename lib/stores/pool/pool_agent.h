@@ -23,6 +23,7 @@
 #define POOL_OUTDATED_AFTER 3000 /* until an outdated sole voter is a fault; it usually joins the others before */
 #define POOL_SUCCESSOR_WAIT 3000 /* from the first read, for another key with our host name to answer */
 #define POOL_STUCK_AFTER 30000 /* until a phase other than LIVE is a fault */
+#define POOL_DEPOSED_WITHIN 15000 /* a leader that has been replaced has stepped down */
 #define POOL_REFUSED_FOR 600000 /* after a copy did not fit */
 #define POOL_STRAY_AFTER 15000 /* until an unexplained copy is a fault; longer than an election */
 
@@ -56,7 +57,8 @@ struct pool_copy {
 	struct pool_commit commit; /* the highest that its record has had */
 	uint8_t handover; /* as last passed to hand_over */
 	msec stray_since; /* MSEC_NEVER: the registry explains the copy */
-	msec suspect_since; /* it is hidden, or an outdated sole voter; MSEC_NEVER: it is neither */
+	msec suspect_since; /* it is hidden, outdated, or has an heir; MSEC_NEVER: none of these */
+	msec behind_since; /* see pool_log_is_behind_record; MSEC_NEVER: it is not */
 	void *replica; /* of the driver; NULL: it is not open */
 };
 
@@ -67,9 +69,12 @@ struct pool_driver_ops {
 	void *(*open)(void *self, const struct pool_placement *placement); /* returns the replica */
 	void (*update)(void *self, void *replica, const struct pool_placement *placement);
 	struct replica_status (*inspect)(void *self, void *replica);
+	struct replica_status (*glance)(void *self, void *replica); /* cheap; only leads, fitness, size and RIVAL_IS_HEIR */
 	enum pool_membership (*membership)(void *self, void *replica, const struct id *peer);
 	/* Repeated in every turn. A replica begins with SOLE_VOTER_WAITS, also when it is opened again. */
 	void (*set_sole_voter)(void *self, void *replica, enum raft_sole_voter setting);
+	void (*set_heir)(void *self, void *replica, const struct heir *heir); /* likewise repeated */
+	void (*set_floor)(void *self, void *replica, uint8_t voters); /* likewise; see pool_step_floor */
 	void (*finalize)(void *self, void *replica);
 	void (*add_settings)(void *self, void *replica, const struct store_settings *settings); /* for its leader */
 	/* Makes it leave its group as soon as this many other voters have the data. 0 cancels that, and reopens it. */
@@ -96,6 +101,7 @@ enum pool_fault {
 	POOL_FAULT_STRAY,
 	POOL_FAULT_DISK,
 	POOL_FAULT_OUTDATED,
+	POOL_FAULT_REMOVED,
 	POOL_FAULT_ANNOUNCED,
 	POOL_FAULT_UNCONFIRMED,
 	/* The rest concern records, so only the leader of the registry reports them. */

@@ -13,7 +13,8 @@ struct pool_copy *pool_agent_new_copy(struct pool_agent *agent, const struct poo
 	*copy = (struct pool_copy){.placement = *placement,
 		.phase = phase,
 		.stray_since = MSEC_NEVER,
-		.suspect_since = MSEC_NEVER};
+		.suspect_since = MSEC_NEVER,
+		.behind_since = MSEC_NEVER};
 	copy->maturity = placement->is_founder ? COPY_IS_ESTABLISHED : COPY_IS_UNINSPECTED;
 	number_table_put(&agent->copies, placement->record.generation, copy);
 	return copy;
@@ -215,9 +216,13 @@ void pool_agent_refresh_placement(struct pool_agent *agent, struct pool_copy *co
 	bool is_founded = input->status.has_history || (record && record->phase != POOL_FOUNDING);
 	bool has_new_hosts = record && pool_record_find(record, &agent->self.peer) < record->hosts &&
 		(!same_hosts(record, &placement->record) || pool_log_replicas(input) != placement->record.spec.replicas);
+	bool is_new_heir = record && !id_is_zero(&record->heir) && id_equal(&record->heir, &input->status.history) &&
+		!id_equal(&record->heir, &placement->record.heir);
 
-	if (!has_new_hosts && !(is_founded && placement->record.phase == POOL_FOUNDING))
+	if (!has_new_hosts && !is_new_heir && !(is_founded && placement->record.phase == POOL_FOUNDING))
 		return;
+	if (is_new_heir)
+		placement->record.heir = record->heir;
 	if (has_new_hosts) {
 		placement->record.spec.replicas = pool_log_replicas(input);
 		placement->record.hosts = record->hosts;

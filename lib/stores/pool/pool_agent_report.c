@@ -11,9 +11,9 @@ static struct pool_report report_of(const struct pool_agent *agent, const struct
 		return (struct pool_report){.role = ROLE_CANNOT_SERVE};
 	if (copy->phase != COPY_OPEN)
 		return (struct pool_report){0};
-	const struct replica_status status = agent->ops->inspect(agent->driver, copy->replica);
+	const struct replica_status status = agent->ops->glance(agent->driver, copy->replica);
 
-	if (status.leads)
+	if (status.leads && status.rival != RIVAL_IS_HEIR)
 		return (struct pool_report){ROLE_LEADS, pool_size_to_report(before.size, status.size)};
 	return (struct pool_report){.role = status.fitness == REPLICA_IS_FIT ? ROLE_IS_UNREPORTED : ROLE_CANNOT_SERVE};
 }

@@ -5,6 +5,7 @@
 
 #include "core/base/memory.h"
 #include "stores/pool/pool_log.h"
+#include "stores/pool/pool_view.h"
 
 /* ---- successors ---- */
 
@@ -131,12 +132,24 @@ static void watch_move(struct agent_pass *pass, const struct pool_copy *copy, st
 		wake_at(agent, pass->now + MOVE_POLL_EVERY);
 }
 
+/* No event tells that the report of a leader has ended. */
+static bool watch_survivors(struct agent_pass *pass, const struct pool_record *record)
+{
+	const struct pool_view view = pool_view_look(pass->view->registry, NULL);
+	bool has_survivor = pool_view_has_survivor(&view, record);
+
+	if (has_survivor)
+		wake_at(pass->agent, pass->now + POLL_EVERY);
+	return has_survivor;
+}
+
 static void move_copy(struct pool_agent *agent, struct pool_copy *copy, enum pool_action action, const struct step_input *input)
 {
 	/* A handover changes the voters, which the leader must record. That must not cancel the handover. */
 	bool continues = copy->handover != 0 && input->status.leads && action == ACTION_WRITE;
 	uint8_t handover = action == ACTION_HAND_OVER || continues ? pool_log_replicas(input) : 0;
 
+	agent->ops->set_floor(agent->driver, copy->replica, pool_step_floor(input));
 	if (action == ACTION_DELETE_MOVED || action == ACTION_GIVE_UP) {
 		copy->phase = COPY_CLOSING;
 		copy->erasure = ERASE_MOVED;
@@ -174,12 +187,18 @@ static struct step_input find_input(struct agent_pass *pass, const struct pool_r
 			!number_table_get(&agent->memory.unconfirmed, any->generation);
 	}
 	if (copy && copy->phase == COPY_OPEN) {
+		const struct heir heir = pool_trust_heir(input.stored, record);
+
+		agent->ops->set_heir(agent->driver, copy->replica, &heir);
 		input.status = agent->ops->inspect(agent->driver, copy->replica);
 		input.maturity = pool_step_maturity(copy->maturity, &input);
+		input.has_outlasted_record = pool_log_is_behind_record(&input) &&
+			pass->now >= msec_after(copy->behind_since, POOL_DEPOSED_WITHIN);
 		watch_move(pass, copy, &input);
 	}
 	if (pass->view->registry && (input.maturity == COPY_IS_NEW || (record && is_move_target(agent, record))))
 		input.is_led = move_is_led(pass->view->registry, any);
+	input.has_survivor = record && record->phase == POOL_DESTROYING && watch_survivors(pass, record);
 	return input;
 }
 
@@ -192,11 +211,13 @@ static void refuse_store(struct agent_pass *pass, uint64_t generation)
 }
 
 /* No event tells that an outdated copy has caught up. */
-static void review_sole_voter(struct agent_pass *pass, struct pool_copy *copy, const struct step_input *input)
+static void review_trust(struct agent_pass *pass, struct pool_copy *copy, const struct step_input *input)
 {
 	struct pool_agent *agent = pass->agent;
 	bool awaits_read = agent->first_read_at == MSEC_NEVER && pass->now < agent->started_at + POOL_SOLE_WAIT;
 
+	if (input->status.is_complete && !input->status.is_sole_voter)
+		copy->commit = (struct pool_commit){0}; /* it is current, so a higher index was that of a fork */
 	pool_trust_note_commit(&copy->commit, input->record);
 	bool is_outdated = pool_trust_is_outdated(&copy->commit, &input->status);
 
@@ -204,12 +225,20 @@ static void review_sole_voter(struct agent_pass *pass, struct pool_copy *copy, c
 		awaits_read || is_outdated ? SOLE_VOTER_WAITS : SOLE_VOTER_LEADS);
 	if (awaits_read)
 		wake_at(agent, agent->started_at + POOL_SOLE_WAIT);
-	if (is_outdated) {
-		pool_agent_note_suspect(pass, copy, POOL_FAULT_OUTDATED, POOL_OUTDATED_AFTER);
+	if (is_outdated || input->status.rival == RIVAL_IS_HEIR) {
+		pool_agent_note_suspect(pass, copy, is_outdated ? POOL_FAULT_OUTDATED : POOL_FAULT_REMOVED,
+			POOL_OUTDATED_AFTER);
 		wake_at(agent, pass->now + RETRY_AFTER);
 	} else {
 		copy->suspect_since = MSEC_NEVER;
 	}
+}
+
+static void watch_record(struct agent_pass *pass, struct pool_copy *copy, const struct step_input *input)
+{
+	copy->behind_since = pool_log_is_behind_record(input) ? msec_min(copy->behind_since, pass->now) : MSEC_NEVER;
+	if (!input->has_outlasted_record)
+		wake_at(pass->agent, msec_after(copy->behind_since, POOL_DEPOSED_WITHIN));
 }
 
 /* No event tells that a new copy is complete, or that its store has a leader again, so that it may go for lack of room. */
@@ -237,10 +266,11 @@ static void act_on_copy(struct agent_pass *pass, enum pool_action action, struct
 		pool_agent_delete_copy(agent, copy, input);
 	else if (copy && copy->phase <= COPY_OPEN)
 		pool_agent_refresh_placement(agent, copy, input);
-	if (copy && copy->phase == COPY_OPEN)
-		review_sole_voter(pass, copy, input);
-	if (copy && copy->phase == COPY_OPEN)
+	if (copy && copy->phase == COPY_OPEN) {
+		review_trust(pass, copy, input);
+		watch_record(pass, copy, input);
 		move_copy(agent, copy, action, input);
+	}
 	if (copy)
 		note_stray(pass, copy,
 			action == ACTION_REPORT && copy->phase <= COPY_OPEN && copy->suspect_since == MSEC_NEVER &&

@@ -22,6 +22,8 @@ void pool_gossip_on_change(struct pool_gossip *gossip, const struct tombstones *
 
 void pool_gossip_on_merged(struct pool_gossip *gossip, const struct tombstones *other)
 {
+	if (gossip->merged.count >= POOL_GOSSIP_MERGED_MAX)
+		number_table_fini(&gossip->merged);
 	number_table_put(&gossip->merged, tombstones_digest(other), gossip);
 }
 

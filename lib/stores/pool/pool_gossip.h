@@ -12,6 +12,7 @@
 #include "stores/pool/tombstones.h"
 
 #define POOL_GOSSIP_EVERY 500 /* msec from one request to the next */
+#define POOL_GOSSIP_MERGED_MAX 256 /* digests; a set that is forgotten is only requested again */
 
 /* Zero-initialised: for a daemon without tombstones. The values of the tables only differ from NULL. */
 struct pool_gossip {

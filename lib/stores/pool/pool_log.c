@@ -27,11 +27,13 @@ static bool is_current(const struct pool_log *log, const struct pool_record *rec
 	return record->index >= log->changed_index && store_settings_differences(&log->settings, &copied) == 0;
 }
 
-static bool may_replace(const struct replica_status *status, const struct pool_record *record)
+static bool may_replace(const struct step_input *input, const struct pool_record *record)
 {
+	const struct replica_status *status = &input->status;
+
 	if (!id_equal(&record->history, &status->history))
-		return !status->has_rival;
-	return record->index <= status->log.index && !is_current(&status->log, record);
+		return status->rival == RIVAL_NONE;
+	return record->index <= status->log.index ? !is_current(&status->log, record) : input->has_outlasted_record;
 }
 
 static void copy_settings(const struct replica_status *status, struct pool_record *record)
@@ -44,8 +46,18 @@ static void copy_settings(const struct replica_status *status, struct pool_recor
 	record->spec.capacity = founded.capacity;
 	record->capacity = settings.capacity;
 	record->has_default_replicas &= !store_settings_has(&status->log.settings, SETTING_REPLICAS);
+	if (!id_equal(&record->heir, &status->history))
+		record->heir = (struct id){{0}};
 	record->history = status->history;
 	record->index = status->log.index;
+}
+
+bool pool_log_is_behind_record(const struct step_input *input)
+{
+	const struct replica_status *status = &input->status;
+
+	return input->record && status->leads && status->rival == RIVAL_NONE && !status->is_sole_voter &&
+		id_equal(&input->record->history, &status->history) && input->record->index > status->log.index;
 }
 
 enum pool_action pool_log_step(const struct step_input *input, struct pool_record *record)
@@ -54,7 +66,7 @@ enum pool_action pool_log_step(const struct step_input *input, struct pool_recor
 		return ACTION_KEEP;
 	if (pool_log_missing(&input->status.log, record, input->stored).named != 0)
 		return ACTION_ADD_SETTINGS;
-	if (!may_replace(&input->status, record))
+	if (!may_replace(input, record))
 		return ACTION_KEEP;
 	copy_settings(&input->status, record);
 	return ACTION_WRITE;

@@ -3,7 +3,8 @@
  *
  * Once the upgrade from 0.7 has ended, the store's leader commits the settings that only the record has. From then on it copies
  * the log's settings into the record, with its history and its applied index. Within a history the higher index wins, so a
- * deposed leader cannot put older values back. A copy from another history is replaced only while there is no conflict.
+ * deposed leader cannot put older values back. A copy from another history is replaced only while there is no conflict. So is a
+ * higher index that a leader has outlasted: it was not deposed, so that index is from a fork that was discarded.
  */
 #ifndef POOL_POOL_LOG_H
 #define POOL_POOL_LOG_H
@@ -13,6 +14,8 @@
 /* Returns the record's settings that the log lacks. stored: the record in the leader's own placement. */
 struct store_settings pool_log_missing(const struct pool_log *log, const struct pool_record *record,
 	const struct pool_record *stored);
+/* Whether this replica leads without a conflict, although the record has a higher index of its history. */
+bool pool_log_is_behind_record(const struct step_input *input);
 /* For the leader: returns ACTION_ADD_SETTINGS, ACTION_KEEP, or ACTION_WRITE with a new copy in *record. */
 enum pool_action pool_log_step(const struct step_input *input, struct pool_record *record);
 /*

@@ -31,6 +31,7 @@ static const struct field_row record_fields[] = {
 	FIELD_NUMBER(11, struct pool_record, index, UINT64_MAX),
 	FIELD_NUMBER(12, struct pool_record, capacity, UINT64_MAX),
 	FIELD_NUMBER(20, struct pool_record, has_default_replicas, 1),
+	FIELD_BYTES(21, struct pool_record, heir),
 	FIELDS_END,
 };
 

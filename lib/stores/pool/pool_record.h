@@ -92,6 +92,7 @@ struct pool_record {
 	uint64_t index; /* which that history had committed then */
 	uint64_t capacity; /* in force at that index; the spec has the founding one */
 	bool has_default_replicas; /* no --replicas was given, so a single replica grows to three when they fit */
+	struct id heir; /* equals `history` if that is recovered, and has lost a host to `node remove`; see lineage/heir.h */
 };
 
 bool pool_spec_has_fields(const struct pool_spec *spec); /* optional ones */

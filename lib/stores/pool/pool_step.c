@@ -37,7 +37,7 @@ static enum pool_action step_destroyed(const struct step_input *input, struct po
 		next->host[input->predecessor].state = POOL_HOST_REMOVED;
 		action = ACTION_WRITE;
 	}
-	return pool_record_is_destroyed(next) ? ACTION_BURY : action;
+	return pool_record_is_destroyed(next) && !input->has_survivor ? ACTION_BURY : action;
 }
 
 /* A destruction that has lost its record can only continue with a new one, and a closed store has no leader to write it. */
@@ -103,6 +103,8 @@ static enum pool_action step_leader(const struct step_input *input, struct pool_
 		if (input->member[i] == MEMBER_IS_SILENT_VOTER && has_successors(input))
 			return ACTION_DISMISS;
 		if (input->member[i] == MEMBER_IS_GONE) {
+			if (host->state == POOL_HOST_REMOVED && pool_trust_may_be_heir(input))
+				next->heir = next->history;
 			memmove(host, host + 1, (--next->hosts - i) * sizeof *host);
 			return ACTION_WRITE;
 		}
@@ -167,12 +169,24 @@ enum pool_maturity pool_step_maturity(enum pool_maturity before, const struct st
 	return before;
 }
 
+uint8_t pool_step_floor(const struct step_input *input)
+{
+	const struct pool_record *record = input->record;
+
+	if (!record || pool_record_count(record, POOL_HOST_LEAVING) == 0 ||
+		pool_record_count(record, POOL_HOST_LISTED) < record->spec.replicas)
+		return 0;
+	return record->spec.replicas;
+}
+
 enum pool_action pool_step(const struct step_input *input, struct pool_record *next)
 {
 	if (input->record)
 		*next = *input->record;
 	if (input->has_tombstone || (input->record && next->phase == POOL_DESTROYING))
 		return step_destroyed(input, next);
+	if (input->status.rival == RIVAL_IS_HEIR)
+		return ACTION_KEEP;
 	if (input->maturity == COPY_IS_NEW && must_go(input) && input->is_led)
 		return ACTION_GIVE_UP;
 	if (!input->record)

@@ -29,6 +29,9 @@ enum replica_fitness { REPLICA_IS_FIT, REPLICA_LACKS_ROOM /* on the disk, or in 
 
 enum replica_content { CONTENT_MAY_BE_DATA, CONTENT_IS_VOID /* it is final, or its whole log leaves it unused */ };
 
+/* Another history of the store. With an heir, ours does not serve; see lineage/heir.h. */
+enum replica_rival { RIVAL_NONE, RIVAL_CONFLICTS, RIVAL_IS_HEIR };
+
 /* What a replica has applied. */
 struct pool_log {
 	uint64_t index;
@@ -54,7 +57,7 @@ struct replica_status {
 	struct pool_log log;
 	uint64_t last; /* the index of its last entry */
 	bool is_sole_voter; /* according to its log */
-	bool has_rival; /* it is in conflict with another history */
+	enum replica_rival rival;
 };
 
 /* What a replica knows about a host of the record. */
@@ -84,6 +87,8 @@ struct step_input {
 	bool lacks_room; /* the daemon does; see pool_room_is_exhausted */
 	enum pool_maturity maturity;
 	bool is_led; /* see move_is_led; only set for the target of a move, and for a new copy */
+	bool has_survivor; /* see pool_view_has_survivor; only set in the phase DESTROYING */
+	bool has_outlasted_record; /* pool_log_is_behind_record has held for longer than a deposed leader lasts */
 	bool is_upgraded; /* see registry_is_upgraded */
 	msec time; /* for a new phase; see tombstones_next_time */
 };
@@ -106,6 +111,11 @@ enum pool_action {
 };
 
 enum pool_maturity pool_step_maturity(enum pool_maturity before, const struct step_input *input); /* of an open copy */
+/*
+ * Returns the number of voters below which the store must not shrink, or 0. During a handover, the leader may have yet to reach
+ * the target, and would otherwise release the source without a replacement.
+ */
+uint8_t pool_step_floor(const struct step_input *input);
 enum pool_action pool_step(const struct step_input *input, struct pool_record *next);
 
 #endif

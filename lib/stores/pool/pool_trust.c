@@ -1,6 +1,10 @@
 /* pool_trust.c - see pool_trust.h. */
 #include "stores/pool/pool_trust.h"
 
+#include "consensus/lineage/lineage_id.h"
+
+_Static_assert(POOL_HOSTS_MAX <= HEIR_HOSTS_MAX, "an heir must hold the hosts of a record");
+
 void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record)
 {
 	if (!record || id_is_zero(&record->history))
@@ -14,11 +18,28 @@ bool pool_trust_is_outdated(const struct pool_commit *known, const struct replic
 	return status->is_sole_voter && id_equal(&known->history, &status->history) && known->index > status->last;
 }
 
+/* The placement of the heir outlasts a history of the registry that is discarded. */
+struct heir pool_trust_heir(const struct pool_record *stored, const struct pool_record *record)
+{
+	const struct pool_record *source = record && !id_is_zero(&record->heir) ? record : stored;
+	struct heir heir = {.lineage = source->heir};
+
+	for (size_t i = 0; i < source->hosts && !id_is_zero(&heir.lineage); i++)
+		if (source->host[i].state != POOL_HOST_REMOVED)
+			heir.host[heir.hosts++] = source->host[i].peer;
+	return heir;
+}
+
+bool pool_trust_may_be_heir(const struct step_input *input)
+{
+	return id_equal(&input->record->history, &input->status.history) && lineage_id_is_recovered(&input->status.history);
+}
+
 bool pool_trust_is_of_record(const struct step_input *input)
 {
 	const struct id *recorded = &input->record->history;
 
-	return !input->status.has_rival && (id_is_zero(recorded) || id_equal(recorded, &input->status.history));
+	return input->status.rival == RIVAL_NONE && (id_is_zero(recorded) || id_equal(recorded, &input->status.history));
 }
 
 bool pool_trust_may_finalize(const struct step_input *input)

@@ -7,6 +7,7 @@
 #ifndef POOL_POOL_TRUST_H
 #define POOL_POOL_TRUST_H
 
+#include "consensus/lineage/heir.h"
 #include "stores/pool/pool_step.h"
 
 /* An index that a history has committed. All zero: none is known. */
@@ -19,9 +20,13 @@ struct pool_commit {
 void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record);
 bool pool_trust_is_outdated(const struct pool_commit *known, const struct replica_status *status); /* and the sole voter */
 
-/* These two need an input with a record. */
+/* Returns the heir that a replica must respect. stored: the record in its placement. record may be NULL. */
+struct heir pool_trust_heir(const struct pool_record *stored, const struct pool_record *record);
+
+/* These three need an input with a record. */
 bool pool_trust_is_of_record(const struct step_input *input); /* the copy has the store's only history */
 bool pool_trust_may_finalize(const struct step_input *input); /* its leader can tell that the store is unused */
+bool pool_trust_may_be_heir(const struct step_input *input); /* the record has its history, which is a recovered one */
 
 /*
  * Returns the history that a directory without a placement may keep on this host, or zero for none. A host that is

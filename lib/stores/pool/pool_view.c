@@ -40,6 +40,18 @@ struct pool_report pool_view_leader(const struct pool_view *view, const struct p
 	return (struct pool_report){0};
 }
 
+bool pool_view_has_survivor(const struct pool_view *view, const struct pool_record *record)
+{
+	for (const struct pool_candidate *each = view->candidate; each < view->candidate + view->count; each++) {
+		size_t at = pool_record_find(record, &each->peer);
+
+		if (each->obstacle != OBSTACLE_DOWN && pool_reports_get(each->reports, record->generation).role == ROLE_LEADS &&
+			(at == record->hosts || record->host[at].state != POOL_HOST_DELETED))
+			return true;
+	}
+	return false;
+}
+
 enum store_quorum pool_view_quorum(const struct pool_view *view, const struct pool_record *record)
 {
 	size_t members = 0, present = 0, reporting = 0;

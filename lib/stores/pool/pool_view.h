@@ -19,5 +19,7 @@ const struct pool_candidate *pool_view_find_serving(const struct pool_view *view
 /* The role is ROLE_IS_UNREPORTED if no daemon leads the store. */
 struct pool_report pool_view_leader(const struct pool_view *view, const struct pool_record *record);
 enum store_quorum pool_view_quorum(const struct pool_view *view, const struct pool_record *record);
+/* For POOL_DESTROYING: whether a daemon that is up still leads a copy, as a removed or rolled-back host can. */
+bool pool_view_has_survivor(const struct pool_view *view, const struct pool_record *record);
 
 #endif

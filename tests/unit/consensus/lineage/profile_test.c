@@ -152,6 +152,22 @@ static void a_fork_is_related_to_its_parent_but_not_to_a_later_bootstrap(void **
 	assert_false(lineage_id_is_related(&later.lineage, &fork.lineage));
 }
 
+static void a_history_is_the_heir_only_of_its_ancestors(void **unused)
+{
+	struct profile root = on_disk("root", 1, 9, 3), other = on_disk("other", 2, 9, 3);
+	struct profile child = fork_of(&root), grandchild = fork_of(&child), contradicted = root;
+
+	(void)unused;
+	contradicted.lineage = lineage_id_contradicted(&other.lineage, &root.lineage);
+	assert_false(profile_is_heir_of(&child, &root));
+	root.is_heir = child.is_heir = grandchild.is_heir = contradicted.is_heir = true;
+	assert_true(profile_is_heir_of(&child, &root));
+	assert_true(profile_is_heir_of(&grandchild, &child) && profile_is_heir_of(&grandchild, &root));
+	assert_false(profile_is_heir_of(&root, &child) || profile_is_heir_of(&child, &grandchild));
+	assert_false(profile_is_heir_of(&child, &other));
+	assert_false(profile_is_heir_of(&child, &contradicted) || profile_is_heir_of(&contradicted, &root));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -162,6 +178,7 @@ int main(void)
 		cmocka_unit_test(more_commands_serve_unless_the_other_is_older_with_as_many_voters),
 		cmocka_unit_test(a_restored_history_serves_unless_it_has_fewer_voters),
 		cmocka_unit_test(an_unrequested_history_keeps_its_age_and_passes_no_mark_to_a_fork),
+		cmocka_unit_test(a_history_is_the_heir_only_of_its_ancestors),
 		cmocka_unit_test(a_profile_survives_encoding_and_later_items),
 	};
 

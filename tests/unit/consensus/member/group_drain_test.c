@@ -183,6 +183,26 @@ static void a_standby_that_is_promoted_late_ends_the_pause(void **state)
 	scene_free(s);
 }
 
+static void a_leader_with_a_floor_keeps_the_voters_until_it_reaches_the_standby(void **state)
+{
+	struct scene *s = scene_new(4);
+	struct cluster *c = &s->cluster;
+	size_t leader = cluster_leader(c);
+
+	(void)state;
+	group_role_set_floor(c->node[leader].group, 3);
+	cluster_cut(c, leader, STANDBY, true);
+	for (int i = 0; i < 50; i++) {
+		assert_int_not_equal(drain(s, 100), DRAIN_DONE);
+		assert_true(votes(s, s->drained));
+	}
+	assert_true(s->moves > 0);
+	cluster_cut(c, leader, STANDBY, false);
+	assert_int_equal(drain(s, 10000), DRAIN_DONE);
+	assert_true(votes(s, STANDBY));
+	scene_free(s);
+}
+
 static void new_voters_that_cannot_reach_each_other_prevent_success(void **state)
 {
 	struct scene *s = scene_new(4);
@@ -223,6 +243,7 @@ int main(void)
 		cmocka_unit_test(a_standby_that_freezes_after_its_answer_prevents_success),
 		cmocka_unit_test(the_vote_returns_if_the_leader_cannot_use_the_standby),
 		cmocka_unit_test(a_standby_that_is_promoted_late_ends_the_pause),
+		cmocka_unit_test(a_leader_with_a_floor_keeps_the_voters_until_it_reaches_the_standby),
 		cmocka_unit_test(new_voters_that_cannot_reach_each_other_prevent_success),
 		cmocka_unit_test(a_full_disk_that_hides_the_new_voters_makes_no_member_look_silent),
 	};

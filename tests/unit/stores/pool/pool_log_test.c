@@ -113,7 +113,7 @@ static void a_higher_index_wins_within_a_history_and_otherwise_the_only_history(
 	assert_int_equal(step(&fixture), ACTION_KEEP);
 	fixture.record.history = (struct id){{8}};
 	assert_int_equal(step(&fixture), ACTION_WRITE);
-	fixture.input.status.has_rival = true;
+	fixture.input.status.rival = RIVAL_CONFLICTS;
 	assert_int_equal(step(&fixture), ACTION_KEEP);
 }
 

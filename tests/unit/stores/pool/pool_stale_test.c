@@ -6,9 +6,11 @@
 
 #include <cmocka.h>
 
+#include "consensus/lineage/lineage_id.h"
 #include "core/base/memory.h"
 #include "core/wire/skill.h"
 #include "stores/pool/pool_agent.h"
+#include "stores/pool/pool_settings.h"
 
 #define GENERATION UINT64_C(0x1122334455667788)
 #define TURN_EVERY 50 /* msec */
@@ -21,12 +23,15 @@ struct bench {
 	enum { QUORUM_IS_LOST, QUORUM_IS_UP } quorum;
 	struct replica_status status;
 	enum raft_sole_voter sole_voter;
+	struct heir heir;
+	uint8_t floor;
+	struct pool_candidate other; /* a daemon within reach, if it has reports */
 	unsigned open, finalized, started_empty, erased[ERASE_SET_ASIDE + 1];
 	unsigned copy_tasks, memory_tasks, reads; /* under way */
 	struct buffer command, file;
 };
 
-static const struct id history = {{9}};
+static const struct id history = {{9}}, gone = {{8}};
 
 static void *open_replica(void *self, const struct pool_placement *placement)
 {
@@ -49,15 +54,26 @@ static struct replica_status inspect(void *self, void *replica)
 
 static enum pool_membership membership(void *self, void *replica, const struct id *peer)
 {
-	(void)peer;
 	assert_ptr_equal(self, replica);
-	return MEMBER_IS_IMPAIRED;
+	return id_equal(peer, &gone) ? MEMBER_IS_GONE : MEMBER_IS_IMPAIRED;
 }
 
 static void set_sole_voter(void *self, void *replica, enum raft_sole_voter setting)
 {
 	assert_ptr_equal(self, replica);
 	((struct bench *)self)->sole_voter = setting;
+}
+
+static void set_heir(void *self, void *replica, const struct heir *heir)
+{
+	assert_ptr_equal(self, replica);
+	((struct bench *)self)->heir = *heir;
+}
+
+static void set_floor(void *self, void *replica, uint8_t voters)
+{
+	assert_ptr_equal(self, replica);
+	((struct bench *)self)->floor = voters;
 }
 
 static void finalize(void *self, void *replica)
@@ -120,10 +136,11 @@ static void announce_destroyed(void *self, uint64_t generation, const struct poo
 
 static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
 {
-	(void)self;
+	const struct bench *bench = self;
+
 	(void)spec;
 	(void)purpose;
-	*out = (struct pool_view){.random = 1};
+	*out = (struct pool_view){&bench->other, bench->other.reports != NULL, .random = 1};
 }
 
 static void find_served(void *self, const struct pool_spec *spec, struct pool_served *out)
@@ -195,6 +212,8 @@ static struct bench *bench_new(const struct pool_record *stored)
 		.inspect = inspect,
 		.membership = membership,
 		.set_sole_voter = set_sole_voter,
+		.set_heir = set_heir,
+		.set_floor = set_floor,
 		.finalize = finalize,
 		.close = close_replica,
 		.store = store,
@@ -304,7 +323,7 @@ static void only_a_listed_leader_of_the_only_history_finds_a_store_unused(void *
 		record.host[0] = flaw == UNLISTED ? (struct pool_host){.peer = {{2}}, .name = "b"} : record.host[0];
 		record.host[0].state = flaw == REMOVED ? POOL_HOST_REMOVED : POOL_HOST_LISTED;
 		bench->status.leads = bench->status.is_unused = true;
-		bench->status.has_rival = flaw == RIVAL;
+		bench->status.rival = flaw == RIVAL ? RIVAL_CONFLICTS : RIVAL_NONE;
 		const struct step_input input = {.self = &bench->agent.self,
 			.record = &record,
 			.copy = STEP_HAS_COPY,
@@ -451,6 +470,152 @@ static void a_new_copy_of_an_adopted_store_starts_empty_unless_it_is_the_adoptio
 	}
 }
 
+/* The bench leads a store with three voters, whose log has the settings of this record. */
+static struct bench *leader_new(const struct pool_record *record)
+{
+	struct bench *bench = bench_new(record);
+
+	bench->quorum = QUORUM_IS_UP;
+	bench->status.leads = bench->status.is_complete = true;
+	bench->status.is_sole_voter = false;
+	bench->status.history = record->history;
+	bench->status.log = (struct pool_log){10, 10, pool_settings_from_record(record), true};
+	put(bench, record);
+	return bench;
+}
+
+static struct pool_record registered(const struct bench *bench)
+{
+	struct pool_record record;
+
+	assert_true(registry_get(registry_of(&bench->registry), GENERATION, &record));
+	return record;
+}
+
+static void only_a_removal_makes_a_recovered_history_the_heir(void **unused)
+{
+	const struct id recovered = lineage_id_fork(&gone, &(struct lineage_point){history, 5, {{0}}});
+
+	(void)unused;
+	for (int n = 0; n < 3; n++) {
+		struct pool_record record = record_of(1);
+
+		record.history = n == 1 ? history : recovered;
+		record.host[record.hosts++] = (struct pool_host){gone, "b",
+			.state = n == 2 ? POOL_HOST_LEAVING : POOL_HOST_REMOVED};
+		struct bench *bench = leader_new(&record);
+
+		run(bench, 1000);
+		assert_int_equal(registered(bench).hosts, 1);
+		assert_int_equal(id_equal(&bench->heir.lineage, &record.history), n == 0);
+		bench->registry.ops->clear(bench->registry.self);
+		put(bench, &record);
+		bench->quorum = QUORUM_IS_LOST;
+		run(bench, 1000);
+		assert_int_equal(id_equal(&bench->heir.lineage, &record.history), n == 0); /* from the placement */
+		bench_free(bench);
+	}
+}
+
+static void a_copy_with_an_heir_does_not_list_itself_again(void **unused)
+{
+	struct pool_record record = record_of(3);
+	struct bench *bench = bench_new(&record);
+
+	(void)unused;
+	record.host[0] = (struct pool_host){.peer = gone, .name = "b"};
+	record.heir = record.history = lineage_id_fork(&gone, &(struct lineage_point){history, 5, {{0}}});
+	put(bench, &record);
+	bench->quorum = QUORUM_IS_UP;
+	bench->status.rival = RIVAL_IS_HEIR;
+	bench->status.leads = bench->status.is_complete = true;
+	run(bench, POOL_OUTDATED_AFTER + 1000);
+	assert_true(id_equal(&bench->heir.lineage, &record.heir) && bench->heir.hosts == 1);
+	assert_int_equal(registered(bench).hosts, 1);
+	assert_int_equal(bench->agent.fault[POOL_FAULT_REMOVED].count, 1);
+	assert_int_equal(bench->open, 1);
+	bench_free(bench);
+}
+
+static void a_leader_replaces_the_settings_of_a_fork_once_it_cannot_be_deposed(void **unused)
+{
+	struct pool_record record = record_of(1);
+
+	(void)unused;
+	record.history = history;
+	struct bench *bench = leader_new(&record);
+
+	record.index = 99;
+	record.spec.quota = SETTING_QUOTA_MIN;
+	put(bench, &record);
+	run(bench, POOL_DEPOSED_WITHIN);
+	assert_int_equal(registered(bench).index, 99);
+	run(bench, 1000);
+	assert_true(registered(bench).index == 10 && registered(bench).spec.quota == 0);
+	bench->status.is_sole_voter = true;
+	pool_agent_wake(&bench->agent, bench->now);
+	run(bench, 1000);
+	assert_int_equal(bench->sole_voter, SOLE_VOTER_LEADS);
+	bench_free(bench);
+}
+
+static void a_handover_sets_a_floor_only_while_the_store_has_its_hosts(void **unused)
+{
+	struct pool_record record = record_of(3);
+	struct bench *bench = bench_new(&record);
+
+	(void)unused;
+	for (uint8_t n = 2; n <= 4; n++)
+		record.host[record.hosts++] = (struct pool_host){.peer = {{n}}, .name = {(char)('a' + n)}};
+	record.host[1].state = POOL_HOST_LEAVING;
+	put(bench, &record);
+	run(bench, 1000);
+	assert_int_equal(bench->floor, 3);
+	record.host[2].state = POOL_HOST_REMOVED;
+	put(bench, &record);
+	run(bench, 1000);
+	assert_int_equal(bench->floor, 0);
+	bench_free(bench);
+}
+
+static void a_destruction_ends_only_after_a_survivor_within_reach_has_stopped(void **unused)
+{
+	struct pool_record record = record_of(1);
+	struct bench *bench = bench_new(&record);
+	struct pool_reports reports = {0};
+
+	(void)unused;
+	pool_reports_put(&reports, GENERATION, (struct pool_report){.role = ROLE_LEADS});
+	bench->other = (struct pool_candidate){.peer = gone, .reports = &reports};
+	bench->quorum = QUORUM_IS_UP;
+	record.phase = POOL_DESTROYING;
+	put(bench, &record);
+	run(bench, 2000);
+	assert_int_equal(registered(bench).host[0].state, POOL_HOST_DELETED);
+	pool_reports_fini(&reports);
+	run(bench, 1000);
+	assert_true(tombstones_have(&registry_of(&bench->registry)->tombstones, GENERATION));
+	bench_free(bench);
+}
+
+static void the_digests_of_merged_sets_are_bounded_and_counted(void **unused)
+{
+	struct bench *bench = bench_new(NULL);
+
+	(void)unused;
+	for (uint64_t n = 1; n <= 2 * POOL_GOSSIP_MERGED_MAX; n++) {
+		struct tombstones set = {0};
+
+		assert_true(tombstones_add(&set, (struct tombstone){.generation = n, .time = 1}));
+		pool_gossip_on_merged(&bench->agent.gossip, &set);
+		assert_false(pool_gossip_wants(&bench->agent.gossip, tombstones_digest(&set)));
+		tombstones_fini(&set);
+	}
+	assert_int_equal(bench->agent.gossip.merged.count, POOL_GOSSIP_MERGED_MAX);
+	assert_true(pool_agent_memory(&bench->agent) >= POOL_GOSSIP_MERGED_MAX * sizeof(uint64_t));
+	bench_free(bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -463,6 +628,12 @@ int main(void)
 		cmocka_unit_test(after_missed_tombstones_only_adopt_registers_a_copy),
 		cmocka_unit_test(missed_tombstones_do_not_affect_a_listed_copy),
 		cmocka_unit_test(a_new_copy_of_an_adopted_store_starts_empty_unless_it_is_the_adoption),
+		cmocka_unit_test(only_a_removal_makes_a_recovered_history_the_heir),
+		cmocka_unit_test(a_copy_with_an_heir_does_not_list_itself_again),
+		cmocka_unit_test(a_leader_replaces_the_settings_of_a_fork_once_it_cannot_be_deposed),
+		cmocka_unit_test(a_handover_sets_a_floor_only_while_the_store_has_its_hosts),
+		cmocka_unit_test(a_destruction_ends_only_after_a_survivor_within_reach_has_stopped),
+		cmocka_unit_test(the_digests_of_merged_sets_are_bounded_and_counted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

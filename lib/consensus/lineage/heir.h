@@ -1,0 +1,23 @@
+/*
+ * heir.h - keeps removed hosts from serving the history that `recover` has left behind.
+ *
+ * A recovered history of a placed store becomes the heir when an operator removes one of the store's hosts. Its ancestors then
+ * redirect their clients, whatever their strength. They keep their data, and the conflict stays.
+ *
+ * The heir may be discarded, or give way. So a claim is void once one of its hosts is a member of the ancestor.
+ */
+#ifndef GROUPS_HEIR_H
+#define GROUPS_HEIR_H
+
+#include "core/base/id.h"
+
+#define HEIR_HOSTS_MAX 8
+
+/* Zero-initialised: there is no heir. */
+struct heir {
+	struct id lineage;
+	size_t hosts;
+	struct id host[HEIR_HOSTS_MAX]; /* peers that are known to serve it */
+};
+
+#endif

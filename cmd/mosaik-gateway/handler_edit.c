@@ -9,6 +9,11 @@ struct edit_task {
 	struct pool_call call; /* of handler_placement.c; without a verb, the registry has no part */
 };
 
+static bool may_delete_backlog(const struct store_info *info, const struct store_settings *edit)
+{
+	return edit->keep.deletes_finished && !info->settings.keep.deletes_finished && info->entries > 0;
+}
+
 static void step(struct task *task)
 {
 	struct edit_task *self = task->state;
@@ -18,7 +23,11 @@ static void step(struct task *task)
 	self->phase = EDIT_PROPOSES;
 	enum error error = settings_edit_prepare(&self->info, &task->request.settings.given, &task->command);
 
-	if (error == OK) {
+	if (error == OK && may_delete_backlog(&self->info, &task->request.settings.given)) {
+		api_fail(&task->error, 409, "not-empty",
+			"the stream has records, which 'unfinished' may delete at once; use 'mosaik stream edit', which checks that");
+		task_finish(task);
+	} else if (error == OK) {
 		task_propose(task);
 	} else if (error == ERROR_NOT_ALLOWED) {
 		api_fail(&task->error, 409, "served", "only a placed store has 'replicas' and 'on'");

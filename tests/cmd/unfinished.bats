@@ -43,6 +43,8 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	mosaik stream create-group orders slow --from 3
 	run -65 --separate-stderr mosaik stream edit orders --keep unfinished
 	[[ $stderr == *"the 3 records"*"--force"* ]]
+	gateway open --allow-create
+	post 409 stream/orders/edit '{"keep":"unfinished"}' '*"not-empty"*'
 	has_info first,keep '0 all'
 	mosaik stream keep orders unfinished 7d 1G --force
 	eventually has_info first,keep '3 unfinished 7d 1G'

@@ -68,7 +68,8 @@ static void the_keys_are_stable_and_unknown_ones_are_skipped(void **state)
 {
 	static const char encoded[] = "\xa9\x00\x63str\x01\x02\x02\x03\x03\x62\x65u\x04\x1a\x00\x10\x00\x00\x05\x09"
 				      "\x06\x82\x0a\x0b\x07\x04\x18\x28\x82\x01\x61x";
-	const struct store_settings expected = {0xff, "str", STORE_TIMING_WAN, 3, "eu", 1 << 20, 9, {10, 11}, .attempts = 4};
+	const struct store_settings expected = {0xff, "str", STORE_TIMING_WAN, 3, "eu", 1 << 20, 9, {10, 11, false},
+		.attempts = 4};
 	struct store_settings decoded;
 
 	(void)state;

@@ -136,7 +136,8 @@ static void a_new_run_keeps_the_retention(void **unused)
 
 	(void)unused;
 	apply(&state, append_of(1, 0, 4));
-	struct stream_result result = apply(&state, (struct stream_command){STREAM_START_RUN, id_of(2), .retention = {1, 1}});
+	struct stream_result result = apply(&state,
+		(struct stream_command){STREAM_START_RUN, id_of(2), .retention = {1, 1, false}});
 
 	assert_true(result.run >> 32 == 2 && result.run_first == 4);
 	assert_int_equal(expire(&state, 99999, 99999), 0);

@@ -71,6 +71,7 @@ struct model_record {
 	bool is_bad; /* it had failures at the start */
 	bool is_rejected; /* when it fails */
 	msec delay; /* that its failures ask for */
+	msec due; /* the last that was seen in a committed checkpoint, since 1970 */
 };
 
 struct model_command {
@@ -107,6 +108,7 @@ struct order_world {
 	uint64_t long_percent; /* of the commands */
 	struct buffer edit; /* the operator's command, until it reaches a leader */
 	bool has_dismissed;
+	msec ended_delays_at; /* when an operator last ended delays, or may have overwritten them */
 	uint64_t term; /* of the leader at the last tick */
 	struct sim_event tick;
 	uint64_t *count;
@@ -220,7 +222,10 @@ static void check_assignments(struct order_world *world, size_t place)
 		if (!record->is_held || record->assigned_at != now || !read_committed(world, place, &checkpoint))
 			continue;
 		struct checkpoint_record stored = listed(&checkpoint, record->offset);
+		msec due = world->record[record->offset].due - DUE_ROUNDING;
 
+		expect(world, wall > due || due <= SIM_WALL_ZERO + world->ended_delays_at + DELAY_MAX,
+			"a committed due time was forgotten");
 		expect(world, stored.state != CHECKPOINT_WAITING || wall > (msec)stored.due - DUE_ROUNDING,
 			"a record starts before its committed due time");
 		expect(world, !checkpoint.is_on_hold || stored.holder == record->member,
@@ -236,10 +241,13 @@ static void check_committed(struct order_world *world, size_t leader)
 	if (!read_committed(world, leader, &checkpoint))
 		return;
 	for (uint64_t offset = 0; offset < checkpoint.cursor; offset++) {
-		const struct model_record *record = &world->record[offset];
+		struct model_record *record = &world->record[offset];
+		struct checkpoint_record stored = listed(&checkpoint, offset);
 		struct bytes error = failure_texts_get(checkpoint.errors, offset);
 
-		expect(world, record->succeeded > 0 || record->is_dismissed || listed(&checkpoint, offset).offset == offset,
+		if (stored.state == CHECKPOINT_WAITING)
+			record->due = (msec)stored.due;
+		expect(world, record->succeeded > 0 || record->is_dismissed || stored.offset == offset,
 			"an unfinished record has vanished");
 		expect(world, error.size == 0 || (record->is_bad && !bytes_equal(error, bytes_of_text(BATCH_ERROR))),
 			"a record has failed for good in a batch");
@@ -554,8 +562,10 @@ static void tick_leader(struct order_world *world, size_t leader)
 		world->count[RESTORED_DELAYS] += crew->account->waiting.count;
 	world->term = world->stream.readers[leader].term;
 	check_committed(world, leader);
-	if (world->edit.size > 0)
+	if (world->edit.size > 0) {
+		world->ended_delays_at = world->sim->now;
 		propose(world, leader, &world->edit);
+	}
 	if (first == world->offered)
 		return;
 	struct blob *records = records_of(world, first, world->offered - first);
@@ -635,7 +645,10 @@ static void operate(struct order_world *world, enum group_operation_kind kind)
 		.is_for_all = true, .retry = draw_policy(world)};
 
 	trace(node, "performs the operation", kind);
-	world->count[ENDED_DELAYS] += kind == OPERATION_RETRY_NOW ? crew->account->waiting.count : 0;
+	if (kind == OPERATION_RETRY_NOW) {
+		world->count[ENDED_DELAYS] += crew->account->waiting.count;
+		world->ended_delays_at = world->sim->now;
+	}
 	world->count[POLICY_EDITS] += kind == OPERATION_EDIT;
 	world->count[HOLDS] += kind == OPERATION_PAUSE;
 	(void)leader_operate(crew->producer, world->sim->now, draw(world, INT64_MAX), &operation,

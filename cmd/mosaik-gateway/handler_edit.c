@@ -25,7 +25,7 @@ static void step(struct task *task)
 
 	if (error == OK && may_delete_backlog(&self->info, &task->request.settings.given)) {
 		api_fail(&task->error, 409, "not-empty",
-			"the stream has records, which 'unfinished' may delete at once; use 'mosaik stream edit', which checks that");
+			"'unfinished' may delete the stream's records at once; use 'mosaik stream edit', which checks that");
 		task_finish(task);
 	} else if (error == OK) {
 		task_propose(task);

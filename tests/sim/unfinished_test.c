@@ -15,6 +15,7 @@
 #include "consensus/state/settings_wire.h"
 #include "core/base/minmax.h"
 #include "core/wire/level.h"
+#include "streams/ledger/group_operation.h"
 #include "streams/records/criteria.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/stream_cluster.h"
@@ -52,10 +53,11 @@ struct model_member {
 		link_id link;
 		uint64_t offset;
 		msec ends_at;
-	} running[4 * ROOM]; /* some are of lost links */
+	} running[16 * ROOM]; /* some are of lost links */
 	size_t count;
 	msec succeeded_at[RECORDS]; /* 0: never */
 	bool is_bad[RECORDS]; /* it fails until the faults end */
+	struct model_pass *live_rewind; /* each group has at most one; the leader chooses its epoch */
 };
 
 struct unfinished_world {
@@ -136,7 +138,12 @@ static void check_group(struct unfinished_world *world, const struct stream_chec
 	ASSERT(checkpoint_decode(stored->bytes, &checkpoint) == OK);
 	checkpoint_records_fini(&checkpoint.records);
 	struct model_pass *pass = find_pass(world, checkpoint.epoch);
+	struct model_pass *rewind = world->member[stored->name.byte[0] - 1].live_rewind;
 
+	if (!pass && rewind && !rewind->is_committed) {
+		pass = rewind;
+		pass->epoch = checkpoint.epoch;
+	}
 	if (!pass) {
 		expect(world, !world->is_enabled, "a member has created a group");
 		pass = add_pass(world, stored->name.byte[0] - 1U, 0);
@@ -147,7 +154,7 @@ static void check_group(struct unfinished_world *world, const struct stream_chec
 		world->count[pass->is_rewind ? REWOUND : CREATED]++;
 	}
 	for (uint64_t offset = world->trimmed; offset < first; offset++) {
-		pass->is_skipped[offset] |= pass->is_rewind && !pass->is_committed && offset < world->first;
+		pass->is_skipped[offset] |= pass->is_rewind && !pass->is_committed;
 		expect(world, is_finished(world, pass, offset), "a record is deleted that a group has not finished");
 	}
 	pass->is_committed = true;
@@ -280,7 +287,29 @@ static struct group_checkpoint new_group(struct unfinished_world *world, size_t 
 		.epoch = add_pass(world, group, start)->epoch};
 }
 
-/* Returns false if that would change nothing. */
+static void operate_live(struct unfinished_world *world, size_t leader, const struct group_checkpoint *checkpoint,
+	uint64_t target)
+{
+	size_t group = find_pass(world, checkpoint->epoch)->group;
+	struct model_member *member = &world->member[group];
+	struct group_operation operation = {OPERATION_RETRY, name_of(group), group_receipts_count(checkpoint->receipts),
+		.is_for_all = true};
+	struct buffer encoded = {0};
+
+	if (!member->live_rewind && world->sim->now < FAULTS_UNTIL && draw(world, 2) == 0) {
+		operation.kind = OPERATION_REWIND;
+		operation.offset = target;
+		member->live_rewind = add_pass(world, group, target);
+		member->live_rewind->is_rewind = true;
+	}
+	group_operation_encode(&operation, &encoded);
+	delivery_on_request(world->stream.readers[leader].delivery, world->sim->now, 1 + draw(world, INT64_MAX),
+		buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+	sim_turn(world->sim, &world->sim->node[leader]);
+}
+
+/* As a client does before the end of an upgrade. Returns false if that would change nothing. */
 static bool edit_checkpoint(struct unfinished_world *world, struct group_checkpoint *checkpoint, uint64_t target)
 {
 	struct model_pass *pass = find_pass(world, checkpoint->epoch);
@@ -334,7 +363,9 @@ static void operate(struct unfinished_world *world, size_t group, bool may_remov
 		request(world, &(struct stream_command){STREAM_PUT_GROUP, name_of(group), .expected = STREAM_ANY_VERSION});
 	} else {
 		ASSERT(checkpoint_decode(stored.bytes, &checkpoint) == OK);
-		if (edit_checkpoint(world, &checkpoint, target))
+		if (world->is_enabled && draw(world, 2) == 0)
+			operate_live(world, leader, &checkpoint, target);
+		else if (edit_checkpoint(world, &checkpoint, target))
 			request_put(world, group, stored.version, &checkpoint);
 		checkpoint_records_fini(&checkpoint.records);
 	}

@@ -11,6 +11,7 @@
 #include "core/base/check.h"
 #include "core/base/text.h"
 #include "core/wire/json_scan.h"
+#include "streams/records/decimal.h"
 
 #include <string.h>
 
@@ -125,6 +126,14 @@ static bool take_scalar(struct json_field_values *values, struct bytes *out)
 	return false;
 }
 
+static bool is_same_literal(struct bytes text, struct bytes value)
+{
+	struct decimal one, other;
+
+	return bytes_equal(text, value) ||
+		(decimal_parse(value, &other) && decimal_parse(text, &one) && decimal_compare(&one, &other) == 0);
+}
+
 bool json_field_equals(struct bytes record, struct bytes path, struct bytes value)
 {
 	struct json_field_values values = json_field_values(record, path);
@@ -133,7 +142,7 @@ bool json_field_equals(struct bytes record, struct bytes path, struct bytes valu
 	while (take_scalar(&values, &text)) {
 		struct json_scan string = {text.data + 1, text.data + text.size};
 
-		if (text.data[0] == '"' ? compare_string(&string, value) == STRING_SAME : bytes_equal(text, value))
+		if (text.data[0] == '"' ? compare_string(&string, value) == STRING_SAME : is_same_literal(text, value))
 			return true;
 	}
 	return false;

@@ -11,8 +11,8 @@
 /*
  * record: RFC 8259 text whose outermost value is an object. path: names of members, outermost first, joined by dots; a
  * member of the outermost object that has the whole path for its name counts first. True if the member is there and is
- * the string `value` (with escapes in the record resolved), or is a number, true, false or null that is written exactly
- * as `value`. Of several members with one name, the first counts. What follows the member is not looked at. If anything
+ * the string `value` (with escapes in the record resolved), or is true, false, null or a number that equals
+ * `value`. Of several members with one name, the first counts. What follows the member is not looked at. If anything
  * on the way to it cannot be read, the result is false. An array counts if one of its elements is such a string or literal.
  */
 bool json_field_equals(struct bytes record, struct bytes path, struct bytes value);

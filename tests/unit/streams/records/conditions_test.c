@@ -162,6 +162,10 @@ static void cases_beyond_the_model(void **state)
 {
 	(void)state;
 	expect("n>9007199254740992", "{\"n\":9007199254740993}", true);
+	expect("n=10", "{\"n\":10.0}", true);
+	expect("n!=10", "{\"n\":1e1}", false);
+	expect("n=10", "{\"n\":\"10.0\"}", false);
+	expect("n=9007199254740993", "{\"n\":9007199254740992}", false);
 	expect("n<1e-400;n>0", "{\"n\":1e-401}", true);
 	expect("n>=.5;n<=+00.50", "{\"n\":5e-1}", true);
 	expect("at>=2026-01-31;at<2026-02", "{\"at\":\"2026-01-31T12:00:00Z\"}", true);
@@ -249,6 +253,8 @@ static bool model_matches(const struct model_value *field, const char *op, const
 	int order = strcmp(field->text, value);
 	double left, right;
 
+	if ((*op == '=' || *op == '!') && field->type == LITERAL && is_number(value, &right) && is_number(field->text, &left))
+		order = (left > right) - (left < right);
 	if (*op == '=' || *op == '!')
 		return (is_scalar && order == 0) == (*op == '=');
 	if (*op == '~')

@@ -25,7 +25,7 @@ static void strings_and_literals_are_compared(void **state)
 	assert_true(equals("{\"a\":\"\"}", "a", ""));
 	assert_true(equals("{\"a\":12}", "a", "12"));
 	assert_true(equals("{\"a\":12 ,\"b\":0}", "a", "12"));
-	assert_false(equals("{\"a\":12.0}", "a", "12"));
+	assert_true(equals("{\"a\":12.0}", "a", "12"));
 	assert_true(equals("{\"a\":true}", "a", "true"));
 	assert_true(equals("{\"a\":null}", "a", "null"));
 	assert_false(equals("{\"a\":null}", "a", ""));

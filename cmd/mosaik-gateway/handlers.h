@@ -7,14 +7,17 @@
 #include "cmd/mosaik-gateway/task.h"
 #include "stores/collections/lease.h"
 #include "stores/pool/pool_call.h"
+#include "streams/ledger/stream_lease.h"
 #include "streams/replica/stream_query.h"
 
 #define JOB_LEASE_VALID (LEASE_DURATION - 500) /* msec; the margin is for clocks that run at different rates */
 
 extern const struct task_handler handler_verb, handler_update, handler_txn, handler_watch, handler_claim, handler_job,
 	handler_lock, handler_append, handler_read, handler_job_list, handler_batch, handler_mark, handler_placement,
-	handler_info, handler_edit;
+	handler_info, handler_edit, handler_group_claim, handler_group_lease;
 
+/* Appends the members of a lease whose ttl runs from this time. */
+void handler_group_put_lease(struct task *task, const struct stream_lease *lease, msec began_at);
 void handler_mark_query(struct task *task); /* sends STREAM_QUERY_MARKS for the member `as`, or finishes the task */
 bool handler_info_query(struct task *task); /* sends the query of settings_wire.h; false: a member of 0.7 would not know it */
 void handler_info_continue(struct task *task,

@@ -147,7 +147,8 @@ void task_respond(struct task *task)
 		api_framing_end(&task->framer, &task->output);
 		send_output(task);
 		http_end(task->exchange);
-	} else if ((task->error.status == 404 || task->error.status == 409) && !http_has_begun(task->exchange)) {
+	} else if ((task->error.status == 404 || task->error.status == 409 || task->request.member[API_LEASES].name) &&
+		!http_has_begun(task->exchange)) {
 		add_version(task);
 		send_error(task->exchange, &task->error, task->effect, buffer_bytes(&task->output));
 	} else {
@@ -418,7 +419,7 @@ static enum channel_use use_of(const struct api_request *request)
 	if (request->kind == API_LOCK || request->action == API_DO_WATCH || request->action == API_DO_CREATE ||
 		api_request_needs_snapshot(request))
 		return CHANNEL_PRIVATE;
-	if (request->member[API_WAIT].number > 0)
+	if (request->member[API_WAIT].number > 0 && !(request->writes && request->kind == API_STREAM))
 		return request->writes ? CHANNEL_CLAIMS : CHANNEL_TAILS;
 	return request->writes ? CHANNEL_WRITES : CHANNEL_READS;
 }
@@ -462,7 +463,7 @@ void task_runner_add(struct task_runner *runner, struct http_exchange *exchange,
 	const struct task_handler *handler)
 {
 	struct task *task = memory_resize(NULL, sizeof *task);
-	bool has_handle = request->member[API_LEASE].name || request->member[API_CURSOR].name;
+	bool has_handle = (request->member[API_LEASE].name && request->kind != API_STREAM) || request->member[API_CURSOR].name;
 
 	*task = (struct task){.runner = runner,
 		.handler = handler,

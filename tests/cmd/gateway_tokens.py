@@ -16,7 +16,7 @@ VERBS = {
              "take retry dismiss claim renew ack fail acquire release append append.raw append.lines pause resume",
     "serve": "create edit destroy",
 }
-STREAM_VERBS = {"work": ""}
+STREAM_VERBS = {"work": "claim renew ack fail release"}
 
 
 def token(permission: str) -> str:

@@ -42,6 +42,8 @@ static bool encode(const struct api_request *request, enum type type, struct buf
 	struct api_handle handle;
 	bool is_valid;
 
+	if (request->kind == API_STREAM && (request->member[API_LEASE].name || request->member[API_LEASES].name))
+		return api_group_read_leases(request->member, out, error);
 	if (request->member[API_LEASE].name || request->member[API_CURSOR].name)
 		return api_handle_read(request, out, &handle, error);
 	if (request->member[API_AS].name)

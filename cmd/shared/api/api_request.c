@@ -169,6 +169,8 @@ static bool check_combinations(const struct api_request *request, struct api_for
 		(member[API_AS].name || member[API_NUMBER_BY].name || member[API_AFTER_MARK].name) &&
 		!(member[API_AS].name && member[API_NUMBER_BY].name))
 		return api_fail(error, 400, "usage", "publishing by number needs both 'as' and 'number_by'");
+	if (form.optional & API_BIT(API_LEASES))
+		return api_body_has_either(member, API_LEASE, API_LEASES, error);
 	if (request->action == API_DO_APPEND)
 		return api_body_has_either(member, API_DATA, API_RECORDS, error);
 	if (request->writes && (form.optional & API_BIT(selector)))
@@ -199,6 +201,20 @@ static bool read_settings(struct api_request *request, struct api_form form, str
 	return pool_spec_is_valid(&spec) || api_fail(error, 400, "route", "this name looks like a mistyped id");
 }
 
+static bool read_for_stream(struct api_request *request, struct api_error *error)
+{
+	const struct api_selection *selection = &request->selection;
+
+	if (!api_selection_read(request->member, host_wall(), &request->selection, error))
+		return false;
+	if (!request->member[API_AS].name || request->action == API_DO_APPEND || request->action == API_DO_MARK)
+		return true;
+	if (selection->cursor.offset > 0 ||
+		(request->action == API_DO_GROUP_CLAIM && selection->from.origin.kind == ORIGIN_LAST))
+		return api_fail(error, 400, "usage", "'from' must be begin, end, an offset, " STREAM_OFFSET_TIMES);
+	return api_group_read(request->member, &request->group, error);
+}
+
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error)
 {
 	const size_t mark = strlen(BYTE_ORDER_MARK);
@@ -224,8 +240,7 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		out->action = API_DO_LIST_JOBS;
 	else if (out->writes && out->member[API_PREFIX].name)
 		out->action = API_DO_BATCH;
-	return check_combinations(out, form, error) &&
-		(out->action != API_DO_READ || api_selection_read(out->member, host_wall(), &out->selection, error));
+	return check_combinations(out, form, error) && (out->kind != API_STREAM || read_for_stream(out, error));
 }
 
 void api_request_select_json(struct api_request *request)
@@ -233,6 +248,9 @@ void api_request_select_json(struct api_request *request)
 	if (request->answer >= API_GIVES_ENTRIES)
 		request->framing = API_AS_ARRAY;
 	else if (request->answer == API_GIVES_LOOKUP && (request->member[API_KEYS].name || request->member[API_INDEXES].name))
+		request->framing = API_AS_FOUND;
+	else if (request->member[API_CLAIM_COUNT].name ||
+		(request->member[API_LEASES].name && request->answer != API_GIVES_DONE))
 		request->framing = API_AS_FOUND;
 	else if (request->answer != API_GIVES_CHANGES)
 		request->framing = API_AS_OBJECT;
@@ -251,6 +269,8 @@ struct api_need api_request_need(const struct api_request *request)
 	enum access_verb verb = api_request_manages(request) ? ACCESS_SERVE : request->writes ? ACCESS_WRITE : ACCESS_READ;
 	bool serves_publishers = request->action == API_DO_STREAM_INFO || request->action == API_DO_MARK;
 
+	if (verb == ACCESS_WRITE && request->kind == API_STREAM && request->action != API_DO_APPEND)
+		verb = ACCESS_WORK;
 	return (struct api_need){verb, serves_publishers ? ACCESS_WRITE : verb};
 }
 

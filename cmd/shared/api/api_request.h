@@ -5,6 +5,7 @@
 #define CMD_API_REQUEST_H
 
 #include "cmd/shared/api/api_framing.h"
+#include "cmd/shared/api/api_group.h"
 #include "cmd/shared/api/api_route.h"
 #include "cmd/shared/api/api_selection.h"
 #include "cmd/shared/api/api_settings.h"
@@ -28,7 +29,8 @@ struct api_request {
 	struct buffer object; /* the body */
 	struct buffer priority; /* from the query */
 	struct api_value member[API_MEMBERS];
-	struct api_selection selection; /* of API_DO_READ */
+	struct api_selection selection; /* of a stream */
+	struct api_group group; /* of a route for consumer groups that has `as` */
 	struct api_settings settings; /* of API_DO_CREATE and API_DO_EDIT, in place of `member` */
 };
 

@@ -17,6 +17,9 @@
 #define FILTER_OPTIONS (API_BIT(API_PREFIX) | API_BIT(API_WHERE))
 #define RANGE_OPTIONS (API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_COUNT) | API_BIT(API_RUN))
 #define LEASE_OPTIONS (API_BIT(API_WAIT) | API_BIT(API_LEASE_TTL))
+#define GROUP_OPTIONS (FILTER_OPTIONS | API_BIT(API_FROM_OFFSET) | API_BIT(API_ORDER_BY) | API_BIT(API_ATTEMPTS))
+#define ANY_LEASES (API_BIT(API_LEASE) | API_BIT(API_LEASES))
+#define FAILURE_OPTIONS (API_BIT(API_STATUS) | API_BIT(API_ERROR) | API_BIT(API_RETRY_DELAY) | API_BIT(API_REJECT))
 #define COLLECTIONS "map vec set cell once pqueue"
 #define WATCH_SUMMARY "Stream the changes, one per line, without end."
 #define RENEW_SUMMARY "Extend a lease by its length."
@@ -56,6 +59,15 @@ static const struct api_extra {
 		"Commit each line of the body as a record, all or none."},
 	{"stream", "read", API_DO_READ, API_GIVES_RECORDS,
 		{0, RANGE_OPTIONS | FILTER_OPTIONS | API_BIT(API_WAIT) | API_BIT(API_NEXT)}, "Read a range of records."},
+	{"stream", "claim", API_DO_GROUP_CLAIM, API_GIVES_RECORD_CLAIM,
+		{API_BIT(API_AS), LEASE_OPTIONS | API_BIT(API_CLAIM_COUNT) | GROUP_OPTIONS},
+		"Take records of a consumer group under leases."},
+	{"stream", "renew", API_DO_GROUP_RENEW, API_GIVES_RECORD_LEASE, {0, ANY_LEASES}, RENEW_SUMMARY},
+	{"stream", "ack", API_DO_GROUP_ACK, API_GIVES_DONE, {0, ANY_LEASES}, "Finish claimed records."},
+	{"stream", "fail", API_DO_GROUP_FAIL, API_GIVES_DONE, {0, ANY_LEASES | FAILURE_OPTIONS},
+		"Return claimed records, and count the attempt."},
+	{"stream", "release", API_DO_GROUP_RELEASE, API_GIVES_DONE, {0, ANY_LEASES},
+		"Return claimed records, and count no attempt."},
 	{"stream", "info", API_DO_STREAM_INFO, API_GIVES_STREAM_INFO, {0, 0}, "Return the retained offsets and the settings."},
 	{"stream", "mark", API_DO_MARK, API_GIVES_MARK, {API_BIT(API_AS), 0}, "Return the highest number of a publisher."},
 	{COLLECTIONS, "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the size and the settings."},

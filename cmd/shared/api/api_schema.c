@@ -18,7 +18,7 @@
 /* The members of responses by their type. All others are whole numbers. */
 #define DATA_MEMBERS "priority key value evicted host data"
 #define TEXT_MEMBERS "op lease cursor error detail applied mark_str"
-#define FLAG_MEMBERS "omitted last"
+#define FLAG_MEMBERS "omitted last again"
 #define NULLABLE_MEMBERS "ttl_ms status failed_at"
 
 static const struct api_object {
@@ -33,6 +33,8 @@ static const struct api_object {
 	[API_GIVES_PUSH] = {"Pushed", "", "key evicted"},
 	[API_GIVES_CLAIM] = {"Claim", LEASE " try", "priority key value"},
 	[API_GIVES_LEASE] = {"Lease", LEASE, ""},
+	[API_GIVES_RECORD_CLAIM] = {"RecordClaim", "", "run produced seq data try again lease valid_ms found"},
+	[API_GIVES_RECORD_LEASE] = {"RecordLease", "", "lease valid_ms found"},
 	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark mark_str"},
 	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", ""},
 	[API_GIVES_STREAM_INFO] = {"StreamInfo", "first next run run_first", ""},
@@ -231,7 +233,7 @@ static void put_member(const struct api_object *object, const char *name, struct
 	if (options_has_word(DATA_MEMBERS, name)) {
 		put_data(name, false, out);
 	} else if (strcmp(name, "found") == 0) {
-		put_list(name, object == &answers[API_GIVES_LOOKUP] ? "Entry" : "Found", out);
+		put_list(name, object == &answers[API_GIVES_LOOKUP] ? "Entry" : object == others ? "Found" : object->name, out);
 	} else if (options_has_word(TEXT_MEMBERS, name)) {
 		open_schema(name, "string", out);
 		if (strcmp(object->name, "Step") == 0)

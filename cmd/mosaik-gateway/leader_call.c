@@ -1,0 +1,46 @@
+/*
+ * leader_call.c - see leader_call.h.
+ */
+#include "cmd/mosaik-gateway/leader_call.h"
+
+#include "io/keys/key.h"
+#include "streams/replica/stream_request.h"
+
+#define RETRY_DELAY 50 /* msec */
+
+void leader_call_send(struct task *task, struct leader_call *call, struct bytes body, enum query_level level)
+{
+	if (call->id == 0) {
+		key_entropy(&call->id, sizeof call->id);
+		*call = (struct leader_call){.id = call->id | 1};
+	}
+	stream_request_encode(&(struct stream_request){call->id, body}, &task->command);
+	task_call(task,
+		(struct client_request){.kind = REQUEST_QUERY, .level = level, .is_idempotent = true, .has_effect = true});
+}
+
+static bool may_pass(enum error reason)
+{
+	return reason == ERROR_INDETERMINATE || reason == ERROR_NOT_LEADER || reason == ERROR_GRACEFUL || reason == ERROR_BUSY;
+}
+
+bool leader_call_take(struct task *task, struct leader_call *call, const struct client_fact *answer)
+{
+	const msec deadline = task->deadline;
+
+	call->was_resent |= task->user.call.sends > 1 || answer->reason == ERROR_INDETERMINATE;
+	if (answer->reason == OK) {
+		call->id = 0;
+		return true;
+	}
+	if (answer->reason == ERROR_INDETERMINATE)
+		task->effect = API_MAYBE_APPLIED;
+	task->resume_at = task_now(task) + RETRY_DELAY;
+	if (task->resume_at + RETRY_DELAY >= deadline || !may_pass(answer->reason)) {
+		task_fail(task, answer->reason);
+		return false;
+	}
+	task_reconnect(task);
+	task->deadline = deadline;
+	return false;
+}

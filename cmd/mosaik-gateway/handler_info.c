@@ -24,7 +24,7 @@ static void finish(struct task *task)
 		store_report_init(&report, STREAM_KIND, stream_columns);
 	else
 		store_report_init_collection(&report, api_kind_name(task->request.kind));
-	struct listing *listing = listing_new_rows(&task->output, report.column);
+	struct listing *listing = listing_new_lines(&task->output, report.column);
 
 	if (task->request.kind == API_STREAM) {
 		for (size_t i = 0; i < OFFSETS; i++)
@@ -35,7 +35,6 @@ static void finish(struct task *task)
 	}
 	listing_end_row(listing);
 	listing_free(listing);
-	buffer_append(&task->output, bytes_of_text("\n"));
 	task_finish(task);
 }
 

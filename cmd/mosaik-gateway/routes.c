@@ -39,6 +39,16 @@ static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_STREAM_INFO] = &handler_read,
 	[API_DO_MARK] = &handler_mark,
 	[API_DO_EDIT] = &handler_edit,
+	[API_DO_LIST_GROUPS] = &handler_group_admin,
+	[API_DO_LIST_RECORDS] = &handler_group_admin,
+	[API_DO_CREATE_GROUP] = &handler_group_admin,
+	[API_DO_DELETE_GROUP] = &handler_group_admin,
+	[API_DO_EDIT_GROUP] = &handler_group_admin,
+	[API_DO_PAUSE_GROUP] = &handler_group_admin,
+	[API_DO_RESUME_GROUP] = &handler_group_admin,
+	[API_DO_RETRY_RECORDS] = &handler_group_admin,
+	[API_DO_DISMISS_RECORDS] = &handler_group_admin,
+	[API_DO_REWIND] = &handler_group_admin,
 };
 
 static bool is_post(const struct http_request *request)

@@ -4,7 +4,6 @@
 #include "cmd/mosaik-stream/offset_list.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,13 +15,6 @@
 #include "streams/ledger/group_operation.h"
 
 #define INPUT_MAX ((size_t)CHECKPOINT_RECORDS_MAX * 64) /* bytes; room for all failed records of a group, even in UTF-16 */
-
-static int compare_offsets(const void *a, const void *b)
-{
-	uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-	return (left > right) - (left < right);
-}
 
 static struct text_in *read_text(void)
 {
@@ -43,7 +35,6 @@ static struct text_in *read_text(void)
 void offset_list_read(struct buffer *out)
 {
 	struct text_in *text = read_text();
-	struct buffer all = {0};
 	enum text_status status;
 	struct bytes line;
 
@@ -54,7 +45,7 @@ void offset_list_read(struct buffer *out)
 			continue;
 		if (!text_number(line, UINT64_MAX - 1, &number))
 			break;
-		buffer_append(&all, bytes_of(&number, sizeof number));
+		bytes_put_be64(buffer_extend(out, sizeof number), number);
 	}
 	if (status != TEXT_END)
 		fail(EXIT_DATA, "entry", NULL,
@@ -62,15 +53,7 @@ void offset_list_read(struct buffer *out)
 			text_in_line(text));
 	text_in_free(text);
 
-	uint64_t *offset = (void *)all.data;
-	size_t count = all.size / sizeof *offset;
-
-	if (count > 0)
-		qsort(offset, count, sizeof *offset, compare_offsets);
-	for (size_t i = 0; i < count; i++)
-		if (i == 0 || offset[i] != offset[i - 1])
-			bytes_put_be64(buffer_extend(out, sizeof *offset), offset[i]);
-	buffer_fini(&all);
-	if (out->size / sizeof *offset > GROUP_OFFSETS_MAX)
+	group_operation_sort_offsets(out);
+	if (out->size / sizeof(uint64_t) > GROUP_OFFSETS_MAX)
 		fail(EXIT_DATA, "too-large", NULL, "stdin has more than %d offsets", GROUP_OFFSETS_MAX);
 }

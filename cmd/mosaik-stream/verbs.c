@@ -74,7 +74,7 @@ bool verbs_propose(struct stream_client *client, const struct stream_command *pr
 	return is_answered && verbs_check(client, stream_result_decode(fact.bytes, out));
 }
 
-bool verbs_read_info(struct stream_client *client)
+static bool read_info(struct stream_client *client)
 {
 	struct bytes answer;
 
@@ -82,7 +82,7 @@ bool verbs_read_info(struct stream_client *client)
 		verbs_check(client, stream_info_decode(answer, &client->info));
 }
 
-bool verbs_connect(struct stream_client *client, const struct stream_invocation *invocation, enum access_verb permission)
+void verbs_open(struct stream_client *client, const struct stream_invocation *invocation, enum access_verb permission)
 {
 	const struct stream_settings *settings = invocation->settings;
 
@@ -94,36 +94,17 @@ bool verbs_connect(struct stream_client *client, const struct stream_invocation 
 		.target = settings->local ? TARGET_SEED : TARGET_ANY,
 		.permission = permission,
 		.is_brief = true});
-	while (verbs_read_info(client)) {
+}
+
+bool verbs_connect(struct stream_client *client, const struct stream_invocation *invocation, enum access_verb permission)
+{
+	verbs_open(client, invocation, permission);
+	while (read_info(client)) {
 		if (client->info.runs > 0)
 			return true;
 		(void)pause_briefly(client);
 	}
 	return false;
-}
-
-bool verbs_find_offset(struct stream_client *client, struct given_position position, uint64_t *out)
-{
-	const struct origin where = stream_offset_at(position, host_wall());
-	const struct stream_info *info = &client->info;
-	uint64_t offset = where.kind == ORIGIN_NEW ? info->next : where.value;
-	struct bytes answer;
-	struct cbor in;
-
-	if (where.kind == ORIGIN_RECORD && offset > info->next) {
-		report("offset", NULL, "stream '%s' ends at offset %" PRIu64 "; nothing was changed", client->invocation->name,
-			info->next);
-		client->status = EXIT_DATA;
-	} else if (where.kind == ORIGIN_LAST) {
-		offset = info->next - u64_min(where.value, info->next);
-	} else if (where.kind == ORIGIN_AGE &&
-		verbs_query(client, stream_query_offset_at((msec)where.value, position.date), &answer)) {
-		cbor_init(&in, answer);
-		offset = u64_min(cbor_uint(&in), info->next);
-		(void)verbs_check(client, cbor_end(&in));
-	}
-	*out = u64_max(offset, info->first);
-	return client->status == EXIT_YES;
 }
 
 void verbs_report_rejected(struct stream_client *client)
@@ -140,11 +121,12 @@ int verbs_close(struct stream_client *client, struct listing *listing)
 		client->status = printed_not(errno);
 	if (listing != NULL)
 		listing_free(listing);
+	consumer_admin_fini(&client->admin);
 	return remote_free(client->remote, client->status);
 }
 
 /* A replica of 0.7 reports only the retention. */
-bool verbs_read_settings(struct stream_client *client, struct store_settings *out)
+static bool read_settings(struct stream_client *client, struct store_settings *out)
 {
 	struct store_info info = {.settings = {SETTING_BIT(SETTING_KEEP), .keep = client->info.retention}};
 
@@ -175,7 +157,7 @@ int verbs_info(const struct stream_invocation *invocation)
 	struct client_fact answer;
 	uint64_t replicas = 0;
 
-	if (!verbs_connect(&client, invocation, ACCESS_READ) || !verbs_read_settings(&client, &settings) ||
+	if (!verbs_connect(&client, invocation, ACCESS_READ) || !read_settings(&client, &settings) ||
 		!ask(&client, (struct client_request){.kind = REQUEST_STATUS}, &answer) ||
 		!verbs_check(&client, client_status_decode(answer.bytes, &status)))
 		return verbs_close(&client, listing);
@@ -231,7 +213,7 @@ static bool spares_finished(struct stream_client *client, struct stream_retentio
 	struct store_settings present;
 	struct bytes answer;
 
-	if (!retention.deletes_finished || client->invocation->settings->force || !verbs_read_settings(client, &present) ||
+	if (!retention.deletes_finished || client->invocation->settings->force || !read_settings(client, &present) ||
 		present.keep.deletes_finished)
 		return client->status == EXIT_YES;
 	while (verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_NEXT_GROUP, .id = group.name}, &answer) &&
@@ -295,8 +277,10 @@ int verbs_trim(const struct stream_invocation *invocation)
 	struct stream_client client;
 	struct stream_result result;
 
-	if (!verbs_connect(&client, invocation, ACCESS_SERVE) || !verbs_find_offset(&client, where, &trim.offset) ||
-		!verbs_warn_unfinished(&client, trim.offset))
+	verbs_open(&client, invocation, ACCESS_SERVE);
+	(void)verbs_admin_run(&client, (struct admin_order){.action = ADMIN_LOCATE}, where);
+	trim.offset = client.admin.offset;
+	if (!verbs_warn_unfinished(&client, trim.offset))
 		return verbs_close(&client, NULL);
 	if (verbs_propose(&client, &trim, &result) && result.kind != STREAM_APPLIED)
 		verbs_report_rejected(&client);

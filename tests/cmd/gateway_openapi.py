@@ -185,6 +185,19 @@ def use_stream(call: Gateway) -> None:
     assert call.request("/v1/stream/{name}/append.lines.json", 200, b"a\nb")["added"] == 2
 
 
+def administer_groups(call: Gateway) -> None:
+    call("stream create-group", as_="admin", from_="end-1", where=["a=1"], order_by="k", attempts=2, backoff="1s..1h")
+    call("stream edit-group", as_="admin", attempts="inf")
+    assert call("stream pause", as_="admin", wait=600) == {"running": 0}
+    assert [group["is_on_hold"] for group in call("stream groups", as_="admin")] == [True]
+    assert call("stream rewind", as_="admin", to="begin") == {"offset": 0, "skipped": 0}
+    assert call("stream retry", as_="admin", all=True, now=True) == {"count": 0}
+    call("stream dismiss", 404, as_="admin", offsets=[1])
+    call("stream dismiss", as_="admin", all=True)
+    call("stream failed", delayed=True)
+    call("stream resume delete-group", as_="admin")
+
+
 def use_pool(call: Gateway) -> None:
     options = {"stream": {"keep": 604800, "keep_bytes": 1 << 20, "attempts": 2}, "pqueue": {"capacity": 2, "quota": 1 << 20},
                "map": {"types": "str:json", "replicas": 1, "on": "bootstrap"}}
@@ -205,7 +218,7 @@ def main() -> None:
     for kind in "map", "set", "vec", "cell", "once":
         call(f"{kind} watch")
     call("pqueue watch", outcomes=True)
-    for use in use_revisions, use_map, use_small_kinds, use_queue, use_stream, use_pool:
+    for use in use_revisions, use_map, use_small_kinds, use_queue, use_stream, administer_groups, use_pool:
         use(call)
     call.read_watches()
     lease = call("lock acquire", wait=600, ttl=600)["lease"]

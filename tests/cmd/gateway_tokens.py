@@ -16,7 +16,10 @@ VERBS = {
              "take retry dismiss claim renew ack fail acquire release append append.raw append.lines pause resume",
     "serve": "create edit destroy",
 }
-STREAM_VERBS = {"work": "claim renew ack fail release"}
+STREAM_VERBS = {
+    "read": "groups failed",
+    "work": "claim renew ack fail release create-group edit-group delete-group pause resume retry dismiss rewind",
+}
 
 
 def token(permission: str) -> str:

@@ -7,6 +7,7 @@
 
 #include "cmd/shared/api/api_settings.h"
 #include "stores/values/document.h"
+#include "streams/ledger/group_operation.h"
 #include "streams/ledger/stream_lease.h"
 
 /* out: zeroed, with room for `most` bytes and a NUL. */
@@ -32,7 +33,7 @@ bool api_group_read(const struct api_value member[API_MEMBERS], struct api_group
 		return false;
 	if (!api_settings_read_retry(member, &out->mode.retry, error))
 		return false;
-	return out->mode.retry.attempts < UINT32_MAX || out->mode.retry.attempts == RETRY_UNLIMITED ||
+	return group_operation_takes_policy(out->mode.retry) ||
 		api_fail(error, 400, "operand", "'attempts' must be below 4294967295, or \"inf\"");
 }
 

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "cmd/shared/api/api_admin.h"
 #include "core/base/text.h"
 #include "io/os/host.h"
 #include "mesh/discovery/card.h"
@@ -43,7 +44,8 @@ static bool read_verb(const char *name, struct api_request *request, struct api_
 		request->writes = route->verb
 			? route->verb->writes
 			: route->action != API_DO_WATCH && route->action != API_DO_READ && route->action != API_DO_INFO &&
-				route->action != API_DO_STREAM_INFO && route->action != API_DO_MARK;
+				route->action != API_DO_STREAM_INFO && route->action != API_DO_MARK &&
+				route->action != API_DO_LIST_GROUPS && route->action != API_DO_LIST_RECORDS;
 		request->party = route->action == API_DO_CREATE || route->action == API_DO_DESTROY ? API_ASKS_REGISTRY
 												   : API_ASKS_TARGET;
 		request->route = route;
@@ -211,7 +213,8 @@ static bool read_for_stream(struct api_request *request, struct api_error *error
 		return true;
 	if (selection->cursor.offset > 0 ||
 		(request->action == API_DO_GROUP_CLAIM && selection->from.origin.kind == ORIGIN_LAST))
-		return api_fail(error, 400, "usage", "'from' must be begin, end, an offset, " STREAM_OFFSET_TIMES);
+		return api_fail(error, 400, "usage", "'%s' must be begin, end, an offset, " STREAM_OFFSET_TIMES,
+			request->action == API_DO_REWIND ? "to" : "from");
 	return api_group_read(request->member, &request->group, error);
 }
 
@@ -235,10 +238,12 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		return read_settings(out, form, error);
 	if (!api_body_read(buffer_bytes(&out->object), form, out->member, error))
 		return false;
+	if (api_admin_has_action(out->action))
+		return read_for_stream(out, error) && api_admin_read(out, error);
 	drop_nulls(out);
 	if (out->member[API_TAKEN].name || out->member[API_FAILED].name)
 		out->action = API_DO_LIST_JOBS;
-	else if (out->writes && out->member[API_PREFIX].name)
+	else if (out->writes && out->member[API_PREFIX].name && out->kind != API_STREAM)
 		out->action = API_DO_BATCH;
 	return check_combinations(out, form, error) && (out->kind != API_STREAM || read_for_stream(out, error));
 }
@@ -260,6 +265,7 @@ void api_request_fini(struct api_request *request)
 {
 	buffer_fini(&request->object);
 	buffer_fini(&request->priority);
+	buffer_fini(&request->offsets);
 	criteria_free(request->selection.criteria);
 	request->selection.criteria = NULL;
 }

@@ -31,6 +31,7 @@ struct api_request {
 	struct api_value member[API_MEMBERS];
 	struct api_selection selection; /* of a stream */
 	struct api_group group; /* of a route for consumer groups that has `as` */
+	struct buffer offsets; /* see api_admin.h */
 	struct api_settings settings; /* of API_DO_CREATE and API_DO_EDIT, in place of `member` */
 };
 

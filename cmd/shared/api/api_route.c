@@ -20,6 +20,10 @@
 #define GROUP_OPTIONS (FILTER_OPTIONS | API_BIT(API_FROM_OFFSET) | API_BIT(API_ORDER_BY) | API_BIT(API_ATTEMPTS))
 #define ANY_LEASES (API_BIT(API_LEASE) | API_BIT(API_LEASES))
 #define FAILURE_OPTIONS (API_BIT(API_STATUS) | API_BIT(API_ERROR) | API_BIT(API_RETRY_DELAY) | API_BIT(API_REJECT))
+#define GROUP API_BIT(API_AS)
+#define GROUP_ORDER (API_BIT(API_ORDER_BY) | API_BIT(API_ORDERED))
+#define GROUP_POLICY (API_BIT(API_ATTEMPTS) | API_BIT(API_BACKOFF))
+#define RECORD_CHOICE (API_BIT(API_OFFSET) | API_BIT(API_OFFSETS) | API_BIT(API_ALL))
 #define COLLECTIONS "map vec set cell once pqueue"
 #define WATCH_SUMMARY "Stream the changes, one per line, without end."
 #define RENEW_SUMMARY "Extend a lease by its length."
@@ -70,6 +74,24 @@ static const struct api_extra {
 		"Return claimed records, and count no attempt."},
 	{"stream", "info", API_DO_STREAM_INFO, API_GIVES_STREAM_INFO, {0, 0}, "Return the retained offsets and the settings."},
 	{"stream", "mark", API_DO_MARK, API_GIVES_MARK, {API_BIT(API_AS), 0}, "Return the highest number of a publisher."},
+	{"stream", "groups", API_DO_LIST_GROUPS, API_GIVES_GROUPS, {0, GROUP}, "List the consumer groups."},
+	{"stream", "failed", API_DO_LIST_RECORDS, API_GIVES_FAILED_RECORDS, {0, GROUP | API_BIT(API_DELAYED)},
+		"List the records that have failed, or that wait for a retry."},
+	{"stream", "create-group", API_DO_CREATE_GROUP, API_GIVES_DONE,
+		{GROUP, API_BIT(API_FROM_OFFSET) | FILTER_OPTIONS | GROUP_ORDER | GROUP_POLICY | API_BIT(API_IF_ABSENT)},
+		"Create a consumer group."},
+	{"stream", "edit-group", API_DO_EDIT_GROUP, API_GIVES_DONE, {GROUP, GROUP_POLICY},
+		"Change the retries of a consumer group."},
+	{"stream", "delete-group", API_DO_DELETE_GROUP, API_GIVES_DONE, {GROUP, 0}, "Delete a consumer group without members."},
+	{"stream", "pause", API_DO_PAUSE_GROUP, API_GIVES_GROUP_CHANGE, {GROUP, API_BIT(API_WAIT)},
+		"Put a consumer group on hold."},
+	{"stream", "resume", API_DO_RESUME_GROUP, API_GIVES_DONE, {GROUP, 0}, "End the hold of a consumer group."},
+	{"stream", "retry", API_DO_RETRY_RECORDS, API_GIVES_GROUP_CHANGE, {GROUP, RECORD_CHOICE | API_BIT(API_NOW)},
+		"Deliver failed records again, or end the wait of delayed ones."},
+	{"stream", "dismiss", API_DO_DISMISS_RECORDS, API_GIVES_GROUP_CHANGE, {GROUP, RECORD_CHOICE},
+		"Discard failed records."},
+	{"stream", "rewind", API_DO_REWIND, API_GIVES_GROUP_CHANGE, {GROUP | API_BIT(API_REWIND_TO), 0},
+		"Move a consumer group."},
 	{COLLECTIONS, "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the size and the settings."},
 	{COLLECTIONS " stream", "create", API_DO_CREATE, API_GIVES_DONE, {0, 0},
 		"Create the store in the pool. The gateway needs --allow-create."},

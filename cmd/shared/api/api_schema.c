@@ -8,6 +8,7 @@
 
 #include "cmd/shared/api/api_settings.h"
 #include "cmd/shared/client/store_report.h"
+#include "cmd/shared/consumers/group_rows.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/options/options.h"
 
@@ -39,6 +40,9 @@ static const struct api_object {
 	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", ""},
 	[API_GIVES_STREAM_INFO] = {"StreamInfo", "first next run run_first", ""},
 	[API_GIVES_MARK] = {"Mark", "mark mark_str", ""},
+	[API_GIVES_GROUP_CHANGE] = {"GroupChange", "", "count lost running offset skipped"},
+	[API_GIVES_GROUPS] = {"ConsumerGroup", "offset backlog failed members lost blocked delayed", ""},
+	[API_GIVES_FAILED_RECORDS] = {"FailedRecord", "offset attempts", ""},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
 	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at"},
 	[API_GIVES_RECORDS] = {"StreamRecord", "run", "produced cursor seq data next"},
@@ -256,7 +260,24 @@ static bool next_word(const char **words, char out[NAME_SIZE])
 	return size > 0;
 }
 
-/* The members of `info` that the object does not list. A queue has all those of the other collections. */
+/* The members of a listing that the object does not list. */
+static void put_columns(const struct api_object *object, const struct column *columns, struct buffer *out)
+{
+	char flag[NAME_SIZE];
+
+	for (const struct column *column = columns; column->name; column++) {
+		if (options_has_word(object->required, column->name))
+			continue;
+		open_schema(column->name, listing_is_number(column->kind) ? "integer" : "string", out);
+		put_nullable(out);
+		json_put_close(out, "}");
+		snprintf(flag, sizeof flag, "is_%s", column->name);
+		if (listing_is_yes_no(column->kind))
+			put_typed(flag, "boolean", false, out);
+	}
+}
+
+/* A queue has all the members of the other collections. */
 static void put_info_members(const struct api_object *object, struct buffer *out)
 {
 	struct store_report report;
@@ -265,18 +286,13 @@ static void put_info_members(const struct api_object *object, struct buffer *out
 		store_report_init_collection(&report, api_kind_name(COLLECTION_PQUEUE));
 	else
 		store_report_init(&report, api_kind_name(API_STREAM), &(struct column){0});
-	for (const struct column *column = report.column; column->name; column++) {
-		if (options_has_word(object->required, column->name))
-			continue;
-		open_schema(column->name, listing_is_number(column->kind) ? "integer" : "string", out);
-		put_nullable(out);
-		json_put_close(out, "}");
-	}
+	put_columns(object, report.column, out);
 }
 
 static void put_object(const struct api_object *object, struct buffer *out)
 {
 	struct buffer required = {0};
+	struct column of_records[RECORD_ROW_COLUMNS];
 	char name[NAME_SIZE];
 
 	open_schema(object->name, "object", out);
@@ -289,6 +305,9 @@ static void put_object(const struct api_object *object, struct buffer *out)
 		put_member(object, name, out);
 	if (object == &answers[API_GIVES_INFO] || object == &answers[API_GIVES_STREAM_INFO])
 		put_info_members(object, out);
+	group_rows_record_columns(false, false, of_records);
+	if (object == &answers[API_GIVES_GROUPS] || object == &answers[API_GIVES_FAILED_RECORDS])
+		put_columns(object, object == &answers[API_GIVES_GROUPS] ? group_rows_columns : of_records, out);
 	close_object(&required, out);
 }
 

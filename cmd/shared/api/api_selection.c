@@ -89,8 +89,9 @@ static bool read_criteria(const struct api_value member[API_MEMBERS], struct cri
 bool api_selection_read(const struct api_value member[API_MEMBERS], msec wall, struct api_selection *out,
 	struct api_error *error)
 {
-	return (read_cursor(&member[API_FROM_OFFSET], out) ||
-		       read_position(&member[API_FROM_OFFSET], POSITION_START, wall, &out->from, error)) &&
+	const struct api_value *from = &member[member[API_REWIND_TO].name ? API_REWIND_TO : API_FROM_OFFSET];
+
+	return (read_cursor(from, out) || read_position(from, POSITION_START, wall, &out->from, error)) &&
 		read_position(&member[API_TO_OFFSET], POSITION_END, wall, &out->to, error) &&
 		read_criteria(member, &out->criteria, error);
 }

@@ -22,6 +22,7 @@
 struct listing {
 	FILE *file;			   /* NULL: the rows go to `object` */
 	struct buffer *object;
+	bool is_array; /* the rows in `object` are elements, not lines */
 	enum listing_form form;
 	const struct column *columns;
 	size_t column_count;
@@ -52,7 +53,7 @@ static void choose(struct listing *listing, const char *wanted)
 		usage_error("%s", problem);
 }
 
-static bool is_yes_no(enum column_kind kind)
+bool listing_is_yes_no(enum column_kind kind)
 {
 	return kind == COLUMN_YES_NO || kind == COLUMN_EXTRA_YES_NO;
 }
@@ -96,7 +97,7 @@ struct listing *listing_new(FILE *file, enum listing_form form, const struct col
 	return listing;
 }
 
-struct listing *listing_new_rows(struct buffer *out, const struct column *columns)
+struct listing *listing_new_lines(struct buffer *out, const struct column *columns)
 {
 	struct listing *listing = listing_new(NULL, LISTING_JSON, columns, NULL);
 
@@ -107,7 +108,10 @@ struct listing *listing_new_rows(struct buffer *out, const struct column *column
 struct listing *listing_new_array(struct buffer *object, const char *name, const struct column *columns)
 {
 	json_put_open(object, name, '[');
-	return listing_new_rows(object, columns);
+	struct listing *listing = listing_new_lines(object, columns);
+
+	listing->is_array = true;
+	return listing;
 }
 
 void listing_free(struct listing *listing)
@@ -205,7 +209,7 @@ void listing_text(struct listing *listing, size_t column, struct bytes text)
 
 void listing_yes_no(struct listing *listing, size_t column, bool value)
 {
-	ASSERT(is_yes_no(listing->columns[column].kind));
+	ASSERT(listing_is_yes_no(listing->columns[column].kind));
 	listing_text(listing, column, bytes_of_text(value ? "yes" : "no"));
 }
 
@@ -335,12 +339,12 @@ static void print_json_row(struct listing *listing)
 		} else {
 			json_put_raw(&row, column->name, buffer_bytes(cell));
 		}
-		if (is_yes_no(column->kind)) {
+		if (listing_is_yes_no(column->kind)) {
 			snprintf(flag, sizeof flag, "is_%s", column->name);
 			json_put_raw(&row, flag, bytes_of_text(boolean_of(cell)));
 		}
 	}
-	json_put_close(&row, listing->object ? "}" : "}\n");
+	json_put_close(&row, listing->is_array ? "}" : "}\n");
 	if (listing->object)
 		json_put_raw(listing->object, NULL, buffer_bytes(&row));
 	else

@@ -58,8 +58,8 @@ enum listing_form listing_form_for(FILE *file, bool json);
 struct listing *listing_new(FILE *file, enum listing_form form, const struct column *columns, const char *wanted);
 /* Appends the rows as the array `name` to an open JSON object (json_put.h). listing_finish closes the array. */
 struct listing *listing_new_array(struct buffer *object, const char *name, const struct column *columns);
-/* Appends the rows as JSON objects, separated by commas. It needs no listing_finish. */
-struct listing *listing_new_rows(struct buffer *out, const struct column *columns);
+/* Appends the rows as JSON lines. It needs no listing_finish. */
+struct listing *listing_new_lines(struct buffer *out, const struct column *columns);
 void listing_free(struct listing *listing);
 
 /* A listing on stdout, in the form and with the columns that the common options ask for. */
@@ -68,6 +68,7 @@ struct listing *listing_open(const struct common *common, const struct column *c
 void listing_check(const struct common *common, const struct column *columns);
 
 bool listing_is_number(enum column_kind kind);
+bool listing_is_yes_no(enum column_kind kind);
 bool listing_shows(const struct listing *listing, size_t column); /* to find it out may be dear */
 
 /*

@@ -1,6 +1,9 @@
 /* group_operation.c - see group_operation.h. */
 #include "streams/ledger/group_operation.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "core/base/minmax.h"
 #include "core/base/search.h"
 #include "core/wire/cbor.h"
@@ -17,6 +20,26 @@ static size_t offset_count(const struct group_operation *operation)
 static uint64_t offset_at(const struct group_operation *operation, size_t n)
 {
 	return bytes_get_be64(operation->offsets.data + n * sizeof(uint64_t));
+}
+
+static int compare_offsets(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(uint64_t));
+}
+
+void group_operation_sort_offsets(struct buffer *offsets)
+{
+	const size_t size = sizeof(uint64_t);
+	size_t last = 0;
+
+	if (offsets->size == 0)
+		return;
+	qsort(offsets->data, offsets->size / size, size, compare_offsets);
+	for (size_t at = size; at < offsets->size; at += size) {
+		last += compare_offsets(offsets->data + last, offsets->data + at) != 0 ? size : 0;
+		memmove(offsets->data + last, offsets->data + at, size);
+	}
+	offsets->size = last + size;
 }
 
 bool group_operation_selects(const struct group_operation *operation, uint64_t offset)
@@ -58,7 +81,7 @@ static bool has_valid_offsets(const struct group_operation *operation)
 	return operation->offsets.size % sizeof(uint64_t) == 0 && offset_count(operation) <= GROUP_OFFSETS_MAX;
 }
 
-static bool is_valid_policy(struct retry_policy retry)
+bool group_operation_takes_policy(struct retry_policy retry)
 {
 	return (retry.attempts < UINT32_MAX || retry.attempts == RETRY_UNLIMITED) &&
 		((retry.backoff.first == 0 && retry.backoff.last == 0) || backoff_range_is_valid(retry.backoff));
@@ -79,7 +102,8 @@ enum error group_operation_decode(struct bytes encoded, struct group_operation *
 	read.retry.attempts = cbor_uint(&in);
 	read.retry.backoff.first = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
 	read.retry.backoff.last = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
-	if (cbor_end(&in) != OK || read.kind < OPERATION_INSPECT || !has_valid_offsets(&read) || !is_valid_policy(read.retry))
+	if (cbor_end(&in) != OK || read.kind < OPERATION_INSPECT || !has_valid_offsets(&read) ||
+		!group_operation_takes_policy(read.retry))
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;

@@ -65,6 +65,8 @@ MUST_CHECK enum error group_result_decode(struct bytes encoded, struct group_res
 
 /* Returns ERROR_MALFORMED, ERROR_INDETERMINATE, or OK: the operation is done, or has had no effect and may start again. */
 enum error group_result_error(const struct group_result *result, bool was_resent);
+void group_operation_sort_offsets(struct buffer *offsets); /* for group_operation.offsets; also removes duplicates */
+bool group_operation_takes_policy(struct retry_policy retry); /* a group can store it */
 bool group_operation_selects(const struct group_operation *operation, uint64_t offset);
 
 /* Empty or malformed receipts are those of a group without operations. */

@@ -83,7 +83,7 @@ static uint64_t offset_at(void *self, msec age, msec date)
 	return rig.found;
 }
 
-static const struct delivery_ops ops = {on_read, on_barrier, on_put_group, offset_at, measure};
+static const struct delivery_ops ops = {on_read, on_barrier, on_put_group, offset_at, measure, .reply = NULL};
 
 static void turn_replica(size_t n)
 {

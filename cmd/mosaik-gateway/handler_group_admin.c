@@ -1,0 +1,158 @@
+/* handler_group_admin.c - lists and changes the consumer groups of a stream, by driving a consumer_admin.h. */
+#include "cmd/mosaik-gateway/handlers.h"
+#include "cmd/mosaik-gateway/leader_call.h"
+#include "cmd/shared/api/api_admin.h"
+#include "cmd/shared/consumers/group_rows.h"
+#include "cmd/shared/formats/json_put.h"
+#include "io/keys/key.h"
+
+struct admin_task {
+	struct consumer_admin admin;
+	struct leader_call call;
+	bool has_started; /* `start` runs again after a failover */
+};
+
+static void start(struct task *task)
+{
+	struct admin_task *self = task->state;
+	struct admin_order order = api_admin_order(&task->request);
+	uint64_t seed;
+
+	if (self->has_started)
+		return;
+	self->has_started = true;
+	key_entropy(&seed, sizeof seed);
+	order.idle_until = api_request_waits(&task->request) ? task_waits_until(task) : 0;
+	order.hides_name = task->runner->channels.catalog->common.no_names;
+	consumer_admin_init(&self->admin, task->received_at, &order, seed);
+}
+
+static void put_rows(struct task *task, const struct consumer_admin *admin)
+{
+	bool is_delayed = task->request.member[API_DELAYED].name != NULL,
+	     lists_groups = task->request.action == API_DO_LIST_GROUPS;
+	struct column columns[RECORD_ROW_COLUMNS];
+
+	group_rows_record_columns(is_delayed, false, columns);
+	struct listing *listing = listing_new_lines(&task->output, lists_groups ? group_rows_columns : columns);
+
+	if (lists_groups)
+		group_rows_put(admin, listing);
+	for (size_t i = 0; !lists_groups && i < admin->group.records.count; i++)
+		if (group_rows_fill_record(admin, &admin->group.records.record[i], is_delayed, listing))
+			listing_end_row(listing);
+	listing_free(listing);
+}
+
+static void put_result(struct task *task, const struct consumer_admin *admin)
+{
+	enum api_action action = task->request.action;
+	bool has_records = action == API_DO_RETRY_RECORDS || action == API_DO_DISMISS_RECORDS;
+
+	if (has_records && admin->result.records == 0 && !admin->order.operation.is_for_all) {
+		api_fail(&task->error, 404, "not-found", "none of these offsets is that of a %s record",
+			task->request.member[API_NOW].name ? "delayed" : "failed");
+		return;
+	}
+	if (task->request.answer != API_GIVES_GROUP_CHANGE)
+		return;
+	json_put_open(&task->output, NULL, '{');
+	if (has_records)
+		json_put_number(&task->output, "count", admin->result.records);
+	if (action == API_DO_DISMISS_RECORDS)
+		json_put_number(&task->output, "lost", admin->result.lost);
+	if (action == API_DO_PAUSE_GROUP)
+		json_put_number(&task->output, "running", admin->result.running);
+	if (action == API_DO_REWIND) {
+		json_put_number(&task->output, "offset", admin->offset);
+		json_put_number(&task->output, "skipped", admin->result.records);
+	}
+	json_put_close(&task->output, "}\n");
+}
+
+static const struct {
+	unsigned status;
+	const char *word, *text;
+} refusals[] = {
+	[ADMIN_REJECTED] = {503, "busy", "the stream is being restored or recovered"},
+	[ADMIN_NO_GROUP] = {404, "no-group", "the stream has no such consumer group; 'groups' lists them"},
+	[ADMIN_PAST_END] = {400, "offset", "that offset is beyond the end of the stream; 'info' shows it"},
+	[ADMIN_IN_USE] = {409, "in-use", "the consumer group has members; stop them first"},
+	[ADMIN_OTHER_SHAPE] = {409, "exists",
+		"the consumer group exists with another filter or order, which cannot be changed"},
+	[ADMIN_OTHER_POLICY] = {409, "exists",
+		"the consumer group exists with other 'attempts' or 'backoff'; add 'if_absent', or use 'edit-group'"},
+	[ADMIN_NOT_OLDEST] = {400, "offset",
+		"the stream keeps only unfinished records, so its first group would delete those before 'from'; "
+		"omit it, or run 'mosaik stream trim'"},
+	[ADMIN_FULL] = {409, "full", "the stream has no room for another consumer group; delete one"},
+	[ADMIN_STILL_RUNNING] = {504, "deadline", "the consumer group is on hold, but some of its records still run"},
+	[ADMIN_RESUMED] = {409, "busy", "the consumer group was resumed while this request waited"},
+};
+
+static void finish(struct task *task, const struct consumer_admin *admin)
+{
+	if (admin->verdict == ADMIN_FAILED || admin->verdict == ADMIN_MALFORMED) {
+		task_fail(task, admin->verdict == ADMIN_FAILED ? admin->error : ERROR_MALFORMED);
+		return;
+	}
+	if (admin->verdict == ADMIN_DONE)
+		put_result(task, admin);
+	else
+		api_fail(&task->error, refusals[admin->verdict].status, refusals[admin->verdict].word, "%s",
+			refusals[admin->verdict].text);
+	task_finish(task);
+}
+
+static void step(struct task *task)
+{
+	struct consumer_admin *admin = &((struct admin_task *)task->state)->admin;
+	bool has_requests = channel_has_capabilities(task->user.channel, SKILL_V0_8);
+	struct client_request request;
+	enum admin_step next;
+
+	if (!task->request.writes && !http_has_room(task->exchange) && !task_next_page(task))
+		return;
+	while ((next = consumer_admin_next(admin, task_now(task), has_requests, &task->command, &request)) == ADMIN_LISTS) {
+		put_rows(task, admin);
+		if (task->output.size > 0 && !task_next_page(task))
+			return;
+	}
+	if (next == ADMIN_HAS_ENDED)
+		finish(task, admin);
+	else if (admin->has_changed && task_is_unwanted(task))
+		task_finish(task);
+	else if (next == ADMIN_WAITS)
+		task_wake_at(task, admin->resume_at);
+	else
+		task_call(task, request);
+}
+
+/* A pause that waits is committed, so no later failure may claim that it was not applied. */
+static void on_answer(struct task *task, const struct client_fact *answer)
+{
+	struct admin_task *self = task->state;
+	struct consumer_admin *admin = &self->admin;
+	bool may_resend = task->user.call.request.is_idempotent && answer->reason != ERROR_OLDER_MEMBER;
+
+	if (may_resend && !leader_call_take(task, &self->call, answer))
+		return;
+	consumer_admin_on_answer(admin, task_now(task), answer, self->call.was_resent);
+	self->call.was_resent = false;
+	if (admin->has_changed && admin->order.idle_until != 0) {
+		task->effect = API_MAYBE_APPLIED;
+		task_extend(task);
+	}
+}
+
+static void fini(struct task *task)
+{
+	consumer_admin_fini(&((struct admin_task *)task->state)->admin);
+}
+
+const struct task_handler handler_group_admin = {.size = sizeof(struct admin_task),
+	.start = start,
+	.step = step,
+	.on_answer = on_answer,
+	.takes_failures = true,
+	.fini = fini};

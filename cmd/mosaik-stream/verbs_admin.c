@@ -1,0 +1,130 @@
+/* verbs_admin.c - drives a consumer_admin.h for a subcommand, and reports its verdict. */
+#include "cmd/mosaik-stream/verbs.h"
+
+#include <inttypes.h>
+
+#include "core/wire/advice.h"
+#include "core/wire/skill.h"
+#include "io/keys/key.h"
+#include "io/os/host.h"
+
+void verbs_admin_start(struct stream_client *client, struct admin_order order, struct given_position position)
+{
+	uint64_t seed;
+
+	key_entropy(&seed, sizeof seed);
+	order.is_local = client->invocation->settings->local;
+	order.position = stream_offset_at(position, host_wall());
+	order.date = position.date;
+	consumer_admin_fini(&client->admin);
+	consumer_admin_init(&client->admin, remote_now(client->remote), &order, seed);
+}
+
+static void refuse_first_group(const char *stream, const struct consumer_admin *admin)
+{
+	char number[sizeof "18446744073709551615"];
+
+	snprintf(number, sizeof number, "%" PRIu64, admin->offset);
+	report("offset", NULL,
+		"stream '%s' has --keep unfinished, so its first group would delete the %" PRIu64
+		" records before offset %s; omit --from, or delete them first with %s",
+		stream, admin->offset - admin->info.first, number, ADVICE("mosaik stream trim %s %s", stream, number));
+}
+
+/* These verdicts give EXIT_DATA. */
+static void report_refusal(const char *stream, const char *group, const struct consumer_admin *admin)
+{
+	if (admin->verdict == ADMIN_NO_GROUP)
+		report("no-group", NULL, "stream '%s' has no consumer group '%s'; 'mosaik-stream groups' lists them", stream,
+			group);
+	else if (admin->verdict == ADMIN_PAST_END)
+		report("offset", NULL, "stream '%s' ends at offset %" PRIu64 "; nothing was changed", stream, admin->info.next);
+	else if (admin->verdict == ADMIN_OTHER_SHAPE)
+		report("exists", NULL,
+			"consumer group '%s' exists with another filter or order, which cannot be changed; "
+			"create a group with another name",
+			group);
+	else if (admin->verdict == ADMIN_OTHER_POLICY)
+		report("exists", NULL,
+			"consumer group '%s' exists with other --attempts or --backoff. To accept that, add --if-absent; "
+			"to change it, give them to %s",
+			group, ADVICE("mosaik stream edit %s --as %s", stream, group));
+	else if (admin->verdict == ADMIN_NOT_OLDEST)
+		refuse_first_group(stream, admin);
+	else
+		report("full", NULL, "stream '%s' has no room for another consumer group; delete one", stream);
+}
+
+static int report_verdict(struct stream_client *client)
+{
+	const struct consumer_admin *admin = &client->admin;
+	const char *group = (const char *)admin->order.name.data; /* an operand, so it ends with a NUL */
+
+	switch ((int)admin->verdict) {
+	case ADMIN_DONE:
+		return EXIT_YES;
+	case ADMIN_FAILED:
+		return remote_outcome(client->remote, admin->error);
+	case ADMIN_MALFORMED:
+		return remote_malformed();
+	case ADMIN_REJECTED:
+		verbs_report_rejected(client);
+		return client->status;
+	case ADMIN_IN_USE:
+		report("in-use", NULL, "consumer group '%s' has %" PRIu64 " members; stop them first", group,
+			admin->group.members);
+		return EXIT_TEMPORARY;
+	case ADMIN_STILL_RUNNING:
+		report("deadline", NULL, "consumer group '%s' is on hold, but %" PRIu64 " of its records still run", group,
+			admin->result.running);
+		return EXIT_DEADLINE;
+	case ADMIN_RESUMED:
+		report("busy", NULL, "consumer group '%s' was resumed while this command waited", group);
+		return EXIT_TEMPORARY;
+	default:
+		report_refusal(client->invocation->name, group, admin);
+		return EXIT_DATA;
+	}
+}
+
+bool verbs_admin_next(struct stream_client *client)
+{
+	struct consumer_admin *admin = &client->admin;
+	struct remote *remote = client->remote;
+
+	while (client->status == EXIT_YES) {
+		struct client_request request;
+		struct client_fact answer;
+		struct buffer bytes = {0};
+		enum admin_step step = consumer_admin_next(admin, remote_now(remote),
+			remote_has_capabilities(remote, SKILL_V0_8), &bytes, &request);
+
+		if (step == ADMIN_LISTS)
+			return true;
+		if (step == ADMIN_HAS_ENDED) {
+			client->status = report_verdict(client);
+			break;
+		}
+		if (step == ADMIN_SENDS) {
+			answer.reason = remote_ask(remote, &request, &answer);
+			consumer_admin_on_answer(admin, remote_now(remote), &answer, remote_was_repeated(remote));
+		} else {
+			remote_pause_until(remote, admin->resume_at);
+			client->status = remote_outcome(remote, remote_is_cancelled(remote) ? ERROR_CANCELLED : OK);
+		}
+		buffer_fini(&bytes);
+	}
+	return false;
+}
+
+bool verbs_admin_run(struct stream_client *client, struct admin_order order, struct given_position position)
+{
+	verbs_admin_start(client, order, position);
+	(void)verbs_admin_next(client);
+	return client->status == EXIT_YES;
+}
+
+struct admin_order verbs_admin_order(enum admin_action action, const char *group)
+{
+	return (struct admin_order){action, bytes_of_text(group), .id = options_id("group", group)};
+}

@@ -1,0 +1,85 @@
+#!/usr/bin/env bats
+# The gateway's routes that list and change the consumer groups of a stream.
+# tests/run: sanitized
+# shellcheck disable=SC2154,SC2016  # helper.bash sets pid, and gateway.bash reply; members expand their own scripts
+load helper
+load gateway
+
+start() { # [OPTION...]
+	daemon "stream s --lan ${*:---keep all}"
+	gateway g
+	post 200 stream/s/append '{"records":["a","b","c"]}'
+}
+
+# Each command appends its record to `ran`, waits for the lock on `gate`, and fails if the file bad-RECORD exists.
+member() { background mosaik-consume --as g s -q --arg -- sh -c 'echo "$1" >>ran && flock gate true && [ ! -e "bad-$1" ]' sh 8>&-; }
+group_has() { post 200 stream/s/groups '{"as":"g"}' "*$1*"; }
+has_run() { [ "$(xargs <ran)" = "$1" ]; }
+
+@test "the lists are those of mosaik-stream, and retry, dismiss and rewind change a running group" {
+	start
+	post 200 stream/s/groups.json '' '\[\]'
+	post 200 stream/s/create-group '{"as":"g","attempts":1}'
+	post 200 stream/s/create-group '{"as":"idle","from":"end","ordered":true,"backoff":"2s..1h"}'
+	touch bad-{a,b,c}
+	member
+	eventually group_has '"failed":3'
+	post 200 stream/s/groups
+	[ "$reply" = "$(mosaik-stream groups s -j)" ]
+	post 200 stream/s/failed
+	[ "$reply" = "$(mosaik-stream failed s -j | jq -c 'del(.key)')" ]
+	post 200 stream/s/failed.json '{"as":"g"}'
+	jq -e 'map(.offset) == [0, 1, 2]' <<<"$reply"
+	post 200 stream/s/dismiss '{"as":"g","offset":0}' '{"count":1,"lost":0}'
+	post 404 stream/s/retry '{"as":"g","offset":0}' '*"applied":"no"*'
+	post 200 stream/s/edit-group '{"as":"g","attempts":2,"backoff":"1h"}'
+	post 200 stream/s/retry '{"as":"g","offsets":[2,0,2]}' '{"count":1}'
+	eventually post 200 stream/s/failed '{"delayed":true}' '*"offset":2,"attempts":1,*"ready_at":[1-9]*'
+	rm bad-*
+	post 200 stream/s/retry '{"as":"g","all":true,"now":true}' '{"count":1}'
+	eventually group_has '"backlog":0,"failed":1'
+	post 200 stream/s/rewind '{"as":"g","to":"end-1"}' '{"offset":2,"skipped":0}'
+	eventually has_run 'a b c c c c'
+	eventually group_has '"members":1'
+	post 409 stream/s/delete-group '{"as":"g"}' '*"in-use"*'
+	post 200 stream/s/delete-group '{"as":"idle"}'
+	post 404 stream/s/groups '{"as":"idle"}' '*"no-group"*'
+}
+
+@test "pause waits until nothing runs, and never denies a hold that it has committed" {
+	start
+	exec 8>gate && flock 8
+	member
+	eventually has_run a
+	post 504 stream/s/pause '{"as":"g","wait":0.2}' '*"deadline"*"applied":"unknown"*'
+	post 200 stream/s/pause '{"as":"g"}' '{"running":1}'
+	post_later stream/s/pause '{"as":"g","wait":600}' >idle 8>&-
+	flock -u 8
+	status_of "$pid"
+	[ "$(<idle)" = '{"running":0}' ]
+	group_has '"backlog":2,*"is_on_hold":true'
+	post 200 stream/s/resume '{"as":"g"}'
+	eventually has_run 'a b c'
+}
+
+@test "the routes refuse what is incomplete, contradictory or would lose records" {
+	start --keep unfinished
+	post 400 stream/s/create-group '{"as":"g","from":"end"}' '*"offset"*trim*'
+	post 200 stream/s/create-group '{"as":"g","attempts":3}'
+	post 200 stream/s/create-group '{"as":"g","attempts":3}'
+	post 409 stream/s/create-group '{"as":"g","attempts":4}' '*"exists"*'
+	post 200 stream/s/create-group '{"as":"g","attempts":4,"if_absent":true}'
+	post 409 stream/s/create-group '{"as":"g","prefix":"a","if_absent":true}' '*"exists"*'
+	post 400 stream/s/create-group '{"as":"h","ordered":true,"order_by":"k"}'
+	post 400 stream/s/rewind '{"as":"g","to":4}' '*"offset"*'
+	post 400 stream/s/rewind '{"as":"g","to":null}'
+	post 400 stream/s/edit-group '{"as":"g"}'
+	post 400 stream/s/edit-group '{"as":"g","attempts":4294967295}'
+	post 400 stream/s/groups '{"as":""}'
+	post 404 stream/s/pause '{"as":"nobody"}' '*"no-group"*'
+	for verb in retry dismiss; do
+		for rest in '' ',"offset":null' ',"offset":1,"all":true' ',"offsets":[]' ',"offsets":[-1]' ',"offsets":["x"]'; do
+			post 400 stream/s/$verb "{\"as\":\"g\"$rest}"
+		done
+	done
+}

@@ -226,11 +226,48 @@ static void send_result(void *self, uint64_t request, const struct group_result 
 	buffer_fini(&reply);
 }
 
+static void send_answer(void *self, uint64_t request, const struct stream_lease_answer *answer)
+{
+	const struct delivery_options *options = self;
+	struct buffer reply = {0};
+
+	stream_lease_answer_encode(answer, &reply);
+	options->ops->reply(options->self, request, buffer_bytes(&reply));
+	buffer_fini(&reply);
+}
+
+static void convert_start(const struct stream_delivery *delivery, struct stream_claim *claim)
+{
+	bool is_age = claim->start == CLAIM_FROM_AGE;
+	uint64_t offset = delivery->options.ops->offset_at(delivery->options.self, is_age ? (msec)claim->start_value : 0,
+		is_age ? 0 : msec_max((msec)claim->start_value, 1));
+
+	if (offset == STREAM_OFFSET_UNKNOWN)
+		return;
+	claim->start = CLAIM_FROM_OFFSET;
+	claim->start_value = offset;
+}
+
+static void request_lease(struct stream_delivery *delivery, msec now, uint64_t id, struct stream_lease_request *request)
+{
+	if (delivery->producer == NULL)
+		return;
+	if (request->claim.start >= CLAIM_FROM_AGE && !leader_has_group(delivery->producer, &request->claim.group))
+		convert_start(delivery, &request->claim);
+	struct stream_lease_answer answer = {.verdict = leader_request_lease(delivery->producer, now, id, request)};
+
+	if (answer.verdict != STREAM_LEASE_ANSWERED)
+		send_answer(&delivery->options, id, &answer);
+}
+
 void delivery_on_request(struct stream_delivery *delivery, msec now, uint64_t request, struct bytes body)
 {
+	struct stream_lease_request lease;
 	struct group_operation operation;
 
-	if (group_operation_decode(body, &operation) != OK)
+	if (stream_lease_request_decode(body, &lease) == OK)
+		request_lease(delivery, now, request, &lease);
+	else if (group_operation_decode(body, &operation) != OK)
 		send_result(&delivery->options, request, &(struct group_result){.verdict = OPERATION_MALFORMED});
 	else if (delivery->producer != NULL &&
 		!leader_operate(delivery->producer, now, request, &operation, outbox_of(delivery)))
@@ -311,8 +348,10 @@ void delivery_turn(struct stream_delivery *delivery, msec now)
 {
 	if (delivery->producer == NULL)
 		return;
-	delivery->due = leader_put_checkpoints(delivery->producer, now, delivery->options.ops->put_group,
-		delivery->options.self, outbox_of(delivery));
+	delivery->due = leader_serve_leases(delivery->producer, now, send_answer, &delivery->options, outbox_of(delivery));
+	delivery->due = msec_min(delivery->due,
+		leader_put_checkpoints(delivery->producer, now, delivery->options.ops->put_group, delivery->options.self,
+			outbox_of(delivery)));
 	delivery->due = msec_min(delivery->due, leader_release_memory(delivery->producer, now, outbox_of(delivery)));
 	leader_report_results(delivery->producer, now, send_result, &delivery->options);
 	start_reads(delivery, now);

@@ -130,12 +130,15 @@ static int compare_offset(const void *offset, const void *record)
 	return (a > b) - (a < b);
 }
 
+const struct checkpoint_record *checkpoint_records_find(const struct checkpoint_records *records, uint64_t offset)
+{
+	return records->count > 0 ? bsearch(&offset, records->record, records->count, sizeof *records->record, compare_offset)
+				  : NULL;
+}
+
 static bool is_failed(const void *self, uint64_t offset)
 {
-	const struct checkpoint_records *records = self;
-	const struct checkpoint_record *record = records->count > 0
-		? bsearch(&offset, records->record, records->count, sizeof *record, compare_offset)
-		: NULL;
+	const struct checkpoint_record *record = checkpoint_records_find(self, offset);
 
 	return record != NULL && record->state == CHECKPOINT_FAILED;
 }
@@ -152,7 +155,7 @@ static enum format format_for(const struct group_checkpoint *checkpoint, struct 
 		checkpoint->receipts.size > 0)
 		return FORMAT_WITH_POLICY;
 	for (size_t i = 0; i < checkpoint->records.count; i++)
-		if (checkpoint->records.record[i].state == CHECKPOINT_WAITING)
+		if (checkpoint->records.record[i].state >= CHECKPOINT_WAITING)
 			return FORMAT_WITH_POLICY;
 	return group_mode_is_default(&checkpoint->mode) ? FORMAT_PLAIN : FORMAT_WITH_MODE;
 }
@@ -189,7 +192,7 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 
 static bool get_records(struct bytes runs, enum format format, struct group_checkpoint *checkpoint)
 {
-	uint8_t state_max = format >= FORMAT_WITH_POLICY ? CHECKPOINT_WAITING : CHECKPOINT_FAILED;
+	uint8_t state_max = format >= FORMAT_WITH_POLICY ? CHECKPOINT_LEASED : CHECKPOINT_FAILED;
 	struct checkpoint_records *out = &checkpoint->records;
 	uint64_t cursor = checkpoint->cursor, end = 0;
 

@@ -4,9 +4,9 @@
  *      [1, label, criteria, cursor, exposed, missed, epoch, members, records]
  *      [2, the same fields, the stored mode of group_mode.h]     only if the mode is not the default; it needs the gate
  *      [3, the fields of format 2, backoff, is_on_hold, errors, receipts]
- *                                                                only if one of these is set, or a record waits; it needs 0.8
+ *                                                                only if one of these is set, or a record waits or is leased
  *
- * The criteria may need a gate too; see criteria_needs.
+ * Format 3 needs version 0.8. The criteria may need a gate too; see criteria_needs.
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
  * A run with the count 0 has `lost` as its holder. Version 0.4 ignores that run, so the count needs no gate.
@@ -26,13 +26,13 @@
 #define CHECKPOINT_RECORDS_MAX 32768 /* keeps a checkpoint below the size limit of a command */
 #define CHECKPOINT_RECEIPTS_MAX 1024 /* bytes */
 
-enum checkpoint_state { CHECKPOINT_OPEN, CHECKPOINT_SUSPECT, CHECKPOINT_FAILED, CHECKPOINT_WAITING };
+enum checkpoint_state { CHECKPOINT_OPEN, CHECKPOINT_SUSPECT, CHECKPOINT_FAILED, CHECKPOINT_WAITING, CHECKPOINT_LEASED };
 
 /* The fields are those of struct open_record. */
 struct checkpoint_record {
 	uint64_t offset;
 	union {
-		uint64_t holder;
+		uint64_t holder; /* the key of a member; CHECKPOINT_LEASED: as in stream_lease.h */
 		uint64_t due; /* CHECKPOINT_WAITING: of its next attempt, in msec since 1970 */
 	};
 	uint32_t attempts;
@@ -70,6 +70,8 @@ struct checkpoint_summary {
 };
 
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record); /* its offset must be new */
+const struct checkpoint_record *checkpoint_records_find(const struct checkpoint_records *records,
+	uint64_t offset); /* or NULL */
 /* Removes those below `first`, and returns their number. */
 size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t first);
 void checkpoint_records_fini(struct checkpoint_records *records);

@@ -57,6 +57,7 @@ struct open_record {
 	uint8_t block;          /* enum record_block; see account_set_block */
 	/* The rest is not stored, except for `due_date` in a checkpoint. */
 	bool is_held;
+	bool is_leased;         /* it is held, and `member` is a holder of stream_lease.h; a checkpoint stores that */
 	bool is_parked;         /* see key_queues.h */
 	uint8_t head_size;      /* after account_drop_copy: the part of `size` that precedes the content */
 	uint32_t size;          /* of `encoded`, also after account_drop_copy; 0: the record is not loaded */

@@ -77,7 +77,7 @@ struct stream_lease_request { /* its bytes are borrowed */
 	enum stream_lease_kind kind;
 	struct stream_claim claim; /* CLAIM; CANCEL: only `group` and `holder` */
 	struct bytes leases; /* the other kinds: at least one, from stream_lease_put */
-	struct work_failure failure; /* FAIL; with several leases, it is that of a batch (batch_failure) */
+	struct work_failure failure; /* FAIL; for several leases of claims with several records, that of a batch */
 };
 
 enum stream_lease_verdict {
@@ -86,7 +86,7 @@ enum stream_lease_verdict {
 	STREAM_LEASE_NO_GROUP, /* CLAIM: the stream lets no claim create one. Otherwise: every lease is lost */
 	STREAM_LEASE_CONFLICT, /* CLAIM: the group has another filter or order */
 	STREAM_LEASE_NO_ROOM, /* for another group, or for another request that waits */
-	STREAM_LEASE_REPEATED /* CLAIM: the answer to an earlier copy was lost. Claim again, with this holder as `replaced` */
+	STREAM_LEASE_REPEATED /* CLAIM: an answer was lost, or the group is not ready. Claim again, with this holder as `replaced` */
 };
 
 enum stream_lease_outcome {

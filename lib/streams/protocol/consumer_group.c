@@ -24,7 +24,7 @@ bool crew_is_done(const struct crew *crew)
 /* With a disk, a group without members can read from there later. */
 static bool is_served_from_memory(const struct crew *crew)
 {
-	return crew->account->presence != PRESENCE_ABSENT && (crew->producer->past == NULL || crew->workers > 0);
+	return crew->account->presence != PRESENCE_ABSENT && (crew->producer->past == NULL || crew_attendance(crew) > 0);
 }
 
 void crew_note_cursor(struct crew *crew)
@@ -55,7 +55,7 @@ size_t crews_away(const struct producer *producer)
 	size_t away = 0;
 
 	LIST_EACH (node, &producer->crews)
-		away += crew_of(node)->workers == 0 && !crew_is_done(crew_of(node));
+		away += crew_attendance(crew_of(node)) == 0 && !crew_is_done(crew_of(node));
 	return away;
 }
 
@@ -96,6 +96,8 @@ static struct crew *crew_new(struct producer *producer, msec now, struct account
 	memory_claim_init(&crew->fixed_claim, producer->memory, CLAIM_FIXED, NULL);
 	memory_claim_init(&crew->records_claim, producer->memory, CLAIM_RECORDS, NULL);
 	list_init(&crew->members);
+	list_init(&crew->callers.waiting);
+	list_init(&crew->callers.answered);
 	list_init(&crew->unloaded);
 	list_init(&crew->ready);
 	list_init(&crew->suspects);
@@ -119,6 +121,7 @@ static void crew_free(struct crew *crew)
 			list_remove(node);
 	ASSERT(list_is_empty(&crew->members));
 	crew_leases_fini(crew);
+	crew_callers_fini(crew);
 	heap_remove(&crew->producer->cursors, &crew->cursor_node);
 	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
 	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
@@ -150,12 +153,18 @@ static void await_members(struct crew *crew, msec now)
 {
 	struct producer *producer = crew->producer;
 
-	ASSERT(crew->workers == 0);
+	ASSERT(crew_attendance(crew) == 0);
 	crew->account->presence = PRESENCE_AWAITED;
 	group_delay_update(&crew->account->delay, now, false);
 	crew_memory_settle(crew);
 	crew_note_cursor(crew);
 	stream_timer_set(producer->streams, &crew->timer, msec_after(now, readers_patience(producer)));
+}
+
+void crew_note_departure(struct crew *crew, msec now)
+{
+	if (crew_attendance(crew) == 0)
+		await_members(crew, now);
 }
 
 static bool is_spool(const struct producer *producer)
@@ -212,12 +221,13 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 			account_set_block(account, record, BLOCK_DISMISSED); /* this run stores dead letters */
 		if (record->due_date != 0)
 			crew_restore_delay(crew, now, record);
-		if (record->holder != 0 && !crew_is_ordered(crew))
+		if (record->holder != 0 && !record->is_leased && !crew_is_ordered(crew))
 			crew->reclaim_until = now + RECLAIM_WITHIN;
 	}
 	crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
 	crew_leases_restore(crew, now);
 	await_members(crew, now);
+	crew_callers_restore(crew, now);
 	return crew;
 }
 
@@ -229,12 +239,12 @@ void crews_restore(struct producer *producer, msec now)
 
 void crew_tick(struct crew *crew, msec now, struct outbox *out)
 {
-	size_t members = crew->workers;
+	size_t members = crew_attendance(crew);
 
 	crew_leases_close_silent(crew, now, out);
 	if (members == 0)
 		stop_waiting(crew);
-	else if (crew->workers < members)
+	else if (crew_attendance(crew) < members)
 		producer_admit(crew->producer, now, out);
 	else
 		crew_feed(crew, now, out);
@@ -243,14 +253,14 @@ void crew_tick(struct crew *crew, msec now, struct outbox *out)
 void crews_arm(struct producer *producer, msec now)
 {
 	LIST_EACH (node, &producer->crews)
-		if (crew_of(node)->workers == 0)
+		if (crew_attendance(crew_of(node)) == 0)
 			await_members(crew_of(node), now);
 }
 
 void crews_give_up(struct producer *producer)
 {
 	LIST_EACH_SAFE (node, after, &producer->crews)
-		if (crew_of(node)->workers == 0)
+		if (crew_attendance(crew_of(node)) == 0)
 			stop_waiting(crew_of(node));
 }
 
@@ -283,12 +293,10 @@ bool crew_can_be_stored(const struct producer *producer, const struct wish *wish
 		ledger_fits_new_group(&producer->ledger, wish->label, wish->criteria, &wish->mode, producer->offsets_limit);
 }
 
-static struct crew *create_group(const struct subscription *worker, msec now, const struct wish *wish)
+struct crew *crew_create(struct producer *producer, msec now, const struct wish *wish, struct beginning begin,
+	const struct criteria *criteria)
 {
-	struct producer *producer = worker->producer;
-	struct beginning begin = producer->options.is_leader ? leader_start_offset(producer, wish)
-							     : start_offset_choose(worker, now, wish);
-	struct account *account = ledger_open_account(&producer->ledger, begin.next, worker->criteria);
+	struct account *account = ledger_open_account(&producer->ledger, begin.next, criteria);
 
 	account->is_group = true;
 	account->name = wish->name;
@@ -302,26 +310,35 @@ static struct crew *create_group(const struct subscription *worker, msec now, co
 	return crew;
 }
 
+void crew_connect(struct crew *crew)
+{
+	if (crew->account->presence == PRESENCE_ABSENT) {
+		list_move(&crew->producer->crews, &crew->place);
+		crew->producer->absent_count--;
+	}
+	crew->account->presence = PRESENCE_CONNECTED;
+	crew_note_cursor(crew);
+}
+
 void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 {
 	struct producer *producer = worker->producer;
 	struct crew *crew = crew_find(producer, &wish->name);
 	bool is_new = crew == NULL;
 
-	if (is_new)
-		crew = create_group(worker, now, wish);
-	if (crew->account->presence == PRESENCE_ABSENT) {
-		list_move(&producer->crews, &crew->place);
-		producer->absent_count--;
+	if (is_new) {
+		struct beginning begin = producer->options.is_leader ? leader_start_offset(producer, wish)
+								     : start_offset_choose(worker, now, wish);
+
+		crew = crew_create(producer, now, wish, begin, worker->criteria);
 	}
-	crew->account->presence = PRESENCE_CONNECTED;
 	account_set_label(crew->account, bytes_of_text(wish->label));
 	if (!crew_stores_0_8(crew)) /* otherwise only an operator changes the policy */
 		crew->account->mode.retry = retry_policy_merge(wish->mode.retry, crew->account->mode.retry);
 	crew->workers++;
 	crew->commit.has_new_members = true;
 	list_append(&crew->members, &worker->member_place);
-	crew_note_cursor(crew);
+	crew_connect(crew);
 	criteria_free(worker->criteria);
 	worker->criteria = NULL;
 	worker->crew = crew;
@@ -351,8 +368,8 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	crew_take_back(worker, now, how);
 	outcome_count_departure(worker, how);
 	list_remove(&worker->member_place);
-	if (--crew->workers == 0)
-		await_members(crew, now);
+	crew->workers--;
+	crew_note_departure(crew, now);
 	return left;
 }
 
@@ -375,6 +392,7 @@ bool producer_change_group(struct streams *streams, msec now, struct producer *p
 	if (crew == NULL)
 		return false;
 	crew_disconnect_members(crew, now, out);
+	crew_drop_leases(crew, now);
 	if (change->deletes) {
 		crew_leases_note_deletion(crew, now);
 		crew_delete(crew);
@@ -414,7 +432,7 @@ static void check_crew(const struct crew *crew)
 {
 	const struct producer *producer = crew->producer;
 	const struct account *account = crew->account;
-	size_t workers = 0, held = 0;
+	size_t workers = 0, held = crew->callers.leases.count, unloaded = 0;
 
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
 		const struct subscription *worker = subscription_at(producer, i);
@@ -422,11 +440,14 @@ static void check_crew(const struct crew *crew)
 		workers += worker->crew == crew;
 		held += worker->crew == crew ? worker->held_count : 0;
 	}
-	ASSERT(workers == crew->workers && held == crew->held && (workers > 0) == (account->presence == PRESENCE_CONNECTED));
+	LIST_EACH (node, &crew->unloaded)
+		unloaded += !crew_record_of(node)->is_leased;
+	ASSERT(workers == crew->workers && held == crew->held);
+	ASSERT((crew_attendance(crew) > 0) == (account->presence == PRESENCE_CONNECTED));
 	ASSERT(account->open_count ==
-		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
-			length_of(&crew->suspects) + length_of(&crew->dead) + length_of(&crew->blocked) +
-			length_of(&account->keys.parked) + length_of(&account->keys.released));
+		held + unloaded + length_of(&crew->ready) + length_of(&crew->resting) + length_of(&crew->suspects) +
+			length_of(&crew->dead) + length_of(&crew->blocked) + length_of(&account->keys.parked) +
+			length_of(&account->keys.released));
 	ASSERT(workers == length_of(&crew->members) && (crew->cursor_node.place != 0) == is_served_from_memory(crew));
 	ASSERT(crew->cursor_node.place == 0 || crew->cursor_node.key == account->cursor);
 	ASSERT(account->cursor >= producer_first(producer));

@@ -73,10 +73,11 @@ static void give_up(struct crew *crew, struct open_record *record)
 		dead_letter(crew, record);
 }
 
-/* Removes the record from its list. Returns false, and frees it, if a leader has deleted it meanwhile. */
+/* Removes a loaded record from its list. Returns false, and frees it, if a leader has deleted it meanwhile. */
 static bool unlist(struct crew *crew, struct open_record *record)
 {
-	list_remove(&record->queue);
+	if (record->size > 0)
+		list_remove(&record->queue);
 	if (crew->producer->options.is_leader && record->offset < producer_first(crew->producer)) {
 		account_lose(crew->account, 1);
 		account_finish(crew->account, record);
@@ -108,15 +109,13 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 		insert_by_offset(record->is_suspect ? &crew->suspects : &crew->ready, record);
 }
 
-static void fail(struct subscription *worker, msec now, struct open_record *record, const struct member_failure *failed)
+msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, const struct member_failure *failed)
 {
-	struct crew *crew = worker->crew;
 	struct retry_policy policy = crew_policy(crew);
 	struct work_failure failure = failed->failure;
 
-	worker->retry_due = 0;
 	if (!unlist(crew, record))
-		return;
+		return 0;
 	record->is_marked = true;
 	record->attempts += record->attempts < UINT32_MAX - 1;
 	if (failed->scope != FAILED_ALONE) {
@@ -127,13 +126,18 @@ static void fail(struct subscription *worker, msec now, struct open_record *reco
 	struct retry_decision decision = retry_decide(&policy, record->attempts, &failure);
 
 	if (decision.verdict == RETRY_LATER) {
-		worker->retry_due = now + decision.delay;
 		crew_delay(crew, now, record, decision.delay);
-		return;
+		return now + decision.delay;
 	}
 	if (crew->producer->options.is_leader)
 		failure_texts_set(&crew->commit.errors, record->offset, failure.error);
 	give_up(crew, record);
+	return 0;
+}
+
+static void fail(struct subscription *worker, msec now, struct open_record *record, const struct member_failure *failed)
+{
+	worker->retry_due = crew_fail_record(worker->crew, now, record, failed);
 }
 
 /* A failure about which the member has sent no details. */
@@ -421,6 +425,24 @@ static struct open_record *next_for_failing(struct subscription *worker, msec no
 	return has_healthy ? NULL : first_ready(crew, true);
 }
 
+/* Whether the group knows which records may start. */
+static bool is_open_for_delivery(struct crew *crew)
+{
+	return !crew->producer->is_paused && crew->number <= crew->producer->groups_stored && crew_load(crew) &&
+		!crew_is_paused(crew) && crew_leases_are_known(crew);
+}
+
+/* Claims come before members, because a caller that claims is idle. */
+static msec deliver_to_claims(struct crew *crew, msec now)
+{
+	if (crew->callers.waiting_count == 0 || crew->account->is_on_hold || !is_open_for_delivery(crew))
+		return MSEC_NEVER;
+	if (awaits_holders(crew, now))
+		return crew->reclaim_until;
+	crew_fill_claims(crew, now);
+	return MSEC_NEVER;
+}
+
 /* These two return when delivery can continue without another event, or MSEC_NEVER. */
 static msec deliver_to_failing(struct crew *crew, msec now, struct outbox *out)
 {
@@ -450,8 +472,7 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 {
 	struct subscription *worker, *draining = NULL;
 
-	if (crew->producer->is_paused || crew->number > crew->producer->groups_stored || !crew_is_committed(crew, now) ||
-		!crew_load(crew) || crew_is_paused(crew) || !crew_leases_are_known(crew))
+	if (crew->workers == 0 || !crew_is_committed(crew, now) || !is_open_for_delivery(crew))
 		return MSEC_NEVER;
 	LIST_EACH (node, &crew->members) {
 		worker = crew_member_of(node);
@@ -512,13 +533,14 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 {
 	msec due, retry_due;
 
-	ASSERT(crew->workers > 0);
+	ASSERT(crew_attendance(crew) > 0);
 	crew_memory_begin(crew);
 	crew_wake(crew, now);
 	crew_leases_expire(crew, now);
 	while (!list_is_empty(&crew->account->keys.released))
 		crew_make_ready(crew, crew_record_of(crew->account->keys.released.next));
 	due = crew_leases_grant(crew, now, out);
+	due = msec_min(due, deliver_to_claims(crew, now));
 	due = msec_min(due, deliver(crew, now, out));
 	if (crew->survey.records > 0)
 		LIST_EACH_OF (struct subscription, worker, member_place, &crew->members)
@@ -536,7 +558,7 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 void crews_feed(struct producer *producer, msec now, struct outbox *out)
 {
 	LIST_EACH (node, &producer->crews)
-		if (crew_of(node)->workers > 0)
+		if (crew_attendance(crew_of(node)) > 0)
 			crew_feed(crew_of(node), now, out);
 }
 

@@ -31,7 +31,8 @@ void crew_delay(struct crew *crew, msec now, struct open_record *record, msec de
 {
 	record->due_date = wall_of(crew, now) + delay;
 	account_delay(crew->account, record, now + delay);
-	list_move(&crew->resting, &record->queue);
+	if (record->size > 0) /* a leased record can fail before it is loaded */
+		list_move(&crew->resting, &record->queue);
 	crew_limit_copy(crew, record);
 }
 
@@ -89,7 +90,8 @@ void crew_block(struct crew *crew, struct open_record *record)
 	if (!crew_is_ordered(crew))
 		record->holder = 0; /* or its member would get it back after a reconnect */
 	account_set_block(crew->account, record, BLOCK_ACTIVE);
-	list_append(&crew->blocked, &record->queue);
+	if (record->size > 0)
+		list_append(&crew->blocked, &record->queue);
 }
 
 struct group_standing crew_standing(const struct crew *crew)

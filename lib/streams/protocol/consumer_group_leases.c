@@ -7,10 +7,13 @@
  *      L4  That lease counts from the time at which the checkpoint was taken. Any later leader starts after that time, so a
  *          deposed leader cannot extend a lease beyond the wait of L2.
  *      L5  A group that replaces a deleted one delivers nothing until the leases of the deleted one have expired.
+ *      L6  To wait out the leases of callers (leader_leases.c), a group adds a lessee that never reports. Its key is the
+ *          duration, so that a later leader waits as long.
  */
 #include "streams/protocol/streams_internal.h"
 
 #include "core/base/memory.h"
+#include "streams/ledger/stream_lease.h"
 
 #define GRANT_MIN 2000 /* msec; a shorter lease is neither granted nor used for a new record */
 #define STALL_MIN 3000 /* msec between two ticks, which shows that this process did not run */
@@ -31,11 +34,22 @@ struct deleted_group {
 	msec leases_expire_at;
 };
 
+/* L6 */
+static bool is_duration(uint64_t key)
+{
+	return key >= STREAM_LEASE_TTL_MIN && key <= STREAM_LEASE_TTL_MAX;
+}
+
 static void update_stored_list(struct crew *crew)
 {
+	bool fits = crew->lessees.count <= GROUP_LESSEES_MAX;
+
 	buffer_clear(&crew->account->lessees);
+	if (!fits)
+		buffer_append(&crew->account->lessees, group_lessees_unknown());
 	for (size_t i = 0; i < crew->lessees.count; i++)
-		bytes_put_be64(buffer_extend(&crew->account->lessees, sizeof(uint64_t)), crew->lessees.slot[i].key);
+		if (fits || is_duration(crew->lessees.slot[i].key))
+			bytes_put_be64(buffer_extend(&crew->account->lessees, sizeof(uint64_t)), crew->lessees.slot[i].key);
 	crew->commit.has_new_members = true;
 }
 
@@ -44,7 +58,7 @@ static struct lessee *add_lessee(struct crew *crew, msec now, uint64_t key)
 	struct lessee *lessee = memory_new(sizeof *lessee);
 
 	lessee->serial = ++crew->lessees_added;
-	lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
+	lessee->expires_at = now + (is_duration(key) ? (msec)key : MEMBER_LEASE_EXPIRY);
 	lessee->answer_at = MSEC_NEVER;
 	number_table_put(&crew->lessees, key, lessee);
 	return lessee;
@@ -85,6 +99,26 @@ void crew_leases_restore(struct crew *crew, msec now)
 			(void)add_lessee(crew, now, bytes_get_be64(stored.data + at));
 }
 
+/* L6 */
+void crew_leases_wait_out(struct crew *crew, msec now, msec until)
+{
+	if (!crew_is_ordered(crew) || until <= now)
+		return;
+	for (size_t i = crew->lessees.count; i-- > 0;) {
+		const struct lessee *lessee = crew->lessees.slot[i].value;
+
+		if (is_duration(crew->lessees.slot[i].key) && lessee->member == NULL) {
+			until = msec_max(until, lessee->expires_at);
+			remove_lessee(crew, crew->lessees.slot[i].key);
+		}
+	}
+	uint64_t key = (uint64_t)msec_max(until - now, STREAM_LEASE_TTL_MIN);
+
+	if (number_table_get(&crew->lessees, key) == NULL)
+		(void)add_lessee(crew, now, key);
+	update_stored_list(crew);
+}
+
 void crew_leases_note_deletion(const struct crew *crew, msec now)
 {
 	struct queue *groups = &crew->producer->deleted_groups;
@@ -97,6 +131,8 @@ void crew_leases_note_deletion(const struct crew *crew, msec now)
 	struct deleted_group *deleted = queue_put(groups, sizeof *deleted);
 
 	*deleted = (struct deleted_group){crew->account->name, now + MEMBER_LEASE_EXPIRY};
+	TABLE_EACH (const struct lessee, lessee, &crew->lessees)
+		deleted->leases_expire_at = msec_max(deleted->leases_expire_at, lessee->expires_at);
 }
 
 /* L5 */
@@ -106,11 +142,14 @@ void crew_leases_inherit(struct crew *crew, msec now)
 	const struct deleted_group *deleted = groups->item;
 
 	for (size_t i = groups->first; crew_is_ordered(crew) && i < groups->count; i++) {
-		if (now < deleted[i].leases_expire_at && id_equal(&deleted[i].name, &crew->account->name)) {
+		if (now >= deleted[i].leases_expire_at || !id_equal(&deleted[i].name, &crew->account->name))
+			continue;
+		if (number_table_get(&crew->lessees, bytes_get_be64(group_lessees_unknown().data)) == NULL) {
 			buffer_append(&crew->account->lessees, group_lessees_unknown());
 			crew_leases_restore(crew, now);
-			return;
 		}
+		if (deleted[i].leases_expire_at > now + MEMBER_LEASE_EXPIRY)
+			crew_leases_wait_out(crew, now, deleted[i].leases_expire_at);
 	}
 }
 

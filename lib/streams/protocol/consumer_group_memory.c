@@ -24,7 +24,7 @@ static uint64_t allowance_of(const struct crew *crew)
 	if (room == 0 || room == UINT64_MAX)
 		return room;
 	uint64_t available = room + crew->records_claim.bytes;
-	uint64_t share = leader_memory_share(crew->producer) * crew->workers;
+	uint64_t share = leader_memory_share(crew->producer) * crew_attendance(crew);
 
 	return u64_max(u64_min(share, available), u64_less(available, memory_account_pool(memory) / 2));
 }
@@ -103,12 +103,12 @@ void crew_memory_settle(struct crew *crew)
 
 	if (producer->memory == NULL)
 		return;
-	if (crew->workers == 0)
+	if (crew_attendance(crew) == 0)
 		release_records(crew);
 	leader_memory_drop_page(producer, &crew->fresh);
 	if (group->loaded_bytes > 0 && leader_memory_is_short(producer->memory))
 		drop_copies(group, allowance_of(crew) / COPIES_SHARE);
-	memory_claim_set(&crew->records_claim, account_index_memory(group) + group->loaded_bytes);
+	memory_claim_set(&crew->records_claim, account_index_memory(group) + group->loaded_bytes + crew_callers_memory(crew));
 	memory_claim_set(&crew->fixed_claim, fixed_size(crew));
 	LIST_EACH (node, &crew->members)
 		permit_release_unused(crew_member_of(node));

@@ -110,12 +110,12 @@ bool crew_is_at_limit(const struct crew *crew)
 		(crew->account->open_count - crew->held >= CREW_RECORDS_MIN && !crew_has_spare_memory(crew));
 }
 
-struct open_record *crew_open_next(struct crew *crew, msec now)
+struct open_record *crew_open_before(struct crew *crew, msec now, uint64_t end)
 {
 	struct account *account = crew->account;
 	struct open_record *next = NULL;
 
-	while (next == NULL && !crew_is_at_limit(crew) && crew_may_advance(crew) && fetch(crew)) {
+	while (next == NULL && !crew_is_at_limit(crew) && account->cursor < end && fetch(crew)) {
 		struct bytes encoded, record = record_cursor_peek(&crew->fresh, &encoded);
 
 		field_survey_add(&crew->survey, account->criteria, record);
@@ -136,6 +136,11 @@ struct open_record *crew_open_next(struct crew *crew, msec now)
 	return next;
 }
 
+struct open_record *crew_open_next(struct crew *crew, msec now)
+{
+	return crew_open_before(crew, now, crew_horizon(crew));
+}
+
 struct open_record *crew_next_record(struct crew *crew, msec now)
 {
 	return list_is_empty(&crew->ready) ? crew_open_next(crew, now) : crew_record_of(crew->ready.next);
@@ -153,6 +158,7 @@ static uint64_t skip(struct crew *crew, struct range range)
 		if (crew_record_of(node)->offset >= range.end)
 			break;
 		if (crew_record_of(node)->offset >= range.first) {
+			crew_drop_lease(crew, crew_record_of(node));
 			account_finish(account, crew_record_of(node));
 			count++;
 		}
@@ -251,13 +257,17 @@ static void load_open(struct crew *crew, const struct record_cursor *part)
 			break;
 		record_cursor_advance(&record_cursor, open->offset - record_cursor.offset);
 		if (!criteria_match(crew->account->criteria, record_cursor_peek(&record_cursor, &encoded))) {
+			crew_drop_lease(crew, open);
 			account_finish(crew->account, open);
 			continue;
 		}
 		account_load(crew->account, open, encoded);
 		copy_stamp(open, &record_cursor);
 		crew_limit_copy(crew, open);
-		crew_make_ready(crew, open);
+		if (open->is_leased)
+			list_remove(&open->queue);
+		else
+			crew_make_ready(crew, open);
 	}
 	record_cursor_fini(&record_cursor);
 }

@@ -14,6 +14,7 @@
 
 #include "core/base/memory_account.h"
 #include "streams/ledger/group_operation.h"
+#include "streams/ledger/stream_lease.h"
 #include "streams/protocol/streams.h"
 
 #define CHECKPOINT_EVERY 250 /* msec */
@@ -63,6 +64,17 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 	struct outbox *out);
 typedef void result_sink(void *self, uint64_t request, const struct group_result *result); /* must not call the producer */
 void leader_report_results(struct producer *producer, msec now, result_sink *report, void *self); /* after each commit */
+
+/*
+ * Takes a request about leases. With STREAM_LEASE_ANSWERED, leader_serve_leases sends the answer, unless the group is replaced
+ * first. Any other verdict is the whole answer. The owner converts a start by time to an offset, if it can.
+ */
+enum stream_lease_verdict leader_request_lease(struct producer *producer, msec now, uint64_t id,
+	const struct stream_lease_request *request);
+bool leader_has_group(const struct producer *producer, const struct id *name);
+typedef void lease_sink(void *self, uint64_t request, const struct stream_lease_answer *answer); /* as result_sink */
+/* Sends answers and ends leases. Call it before each leader_put_checkpoints, and at the time that it returns. */
+msec leader_serve_leases(struct producer *producer, msec now, lease_sink *send, void *self, struct outbox *out);
 
 bool leader_is_busy(const struct producer *producer); /* records are in flight, or acknowledgements are not committed */
 

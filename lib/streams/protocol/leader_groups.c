@@ -17,10 +17,12 @@
 #define RESEND_AFTER 1000 /* msec */
 #define REJOIN_WITHIN 3000 /* msec after which a restored group stores that its members have not returned */
 
+/* Claims may have opened records that are not reserved. */
 bool crew_is_committed(const struct crew *crew, msec now)
 {
 	return !crew->producer->options.is_leader ||
-		(now < crew->commit.valid_until && crew_has_committed_edit(crew, crew->commit.edits));
+		(now < crew->commit.valid_until && crew_has_committed_edit(crew, crew->commit.edits) &&
+			(crew->account->cursor <= crew->commit.horizon || !crew_has_callers(crew)));
 }
 
 uint64_t crew_note_edit(struct crew *crew)
@@ -33,9 +35,9 @@ bool crew_has_committed_edit(const struct crew *crew, uint64_t ticket)
 	return ticket <= crew->commit.committed_edits;
 }
 
-bool crew_may_advance(const struct crew *crew)
+uint64_t crew_horizon(const struct crew *crew)
 {
-	return !crew->producer->options.is_leader || crew->account->cursor < crew->commit.horizon;
+	return crew->producer->options.is_leader ? crew->commit.horizon : UINT64_MAX;
 }
 
 void crew_note_failed(struct crew *crew, struct open_record *record)
@@ -55,6 +57,8 @@ static uint8_t state_of(const struct open_record *record)
 {
 	if (record->block != BLOCK_NONE)
 		return CHECKPOINT_FAILED;
+	if (record->is_leased)
+		return CHECKPOINT_LEASED;
 	return record->is_suspect ? CHECKPOINT_SUSPECT : CHECKPOINT_OPEN;
 }
 
@@ -74,8 +78,7 @@ static struct checkpoint_record stored_form(const struct crew *crew, const struc
 	return stored;
 }
 
-/* Merges the open and the failed records. */
-static void list_records(const struct crew *crew, struct checkpoint_records *out)
+void crew_list_records(const struct crew *crew, struct checkpoint_records *out)
 {
 	const struct checkpoint_records *failed = &crew->commit.failed;
 	size_t at = 0;
@@ -107,9 +110,9 @@ static void encode(const struct crew *crew, struct buffer *out, struct buffer *e
 		.missed = account->missed,
 		.lost = account->lost,
 		.epoch = account->epoch,
-		.members = crew->workers};
+		.members = crew_member_count(crew)};
 
-	list_records(crew, &checkpoint.records);
+	crew_list_records(crew, &checkpoint.records);
 	if (errors != NULL)
 		checkpoint_select_errors(&checkpoint, errors);
 	if (!crew_stores_0_8(crew))
@@ -126,11 +129,12 @@ static void confirm(struct crew *crew, msec now, struct outbox *out)
 		commit->proven_at = commit->encoded_at;
 	commit->lessees = commit->next_lessees;
 	commit->committed_edits = commit->next_edits;
+	commit->committed_requests = commit->next_requests;
 	commit->version = commit->next_version;
 	commit->horizon = commit->next_horizon;
 	commit->valid_until = commit->encoded_at + CHECKPOINT_AGE_MAX;
 	commit->due = commit->members > 0 ? commit->encoded_at + CHECKPOINT_EVERY : MSEC_NEVER;
-	if (crew->workers > 0)
+	if (crew_attendance(crew) > 0)
 		crew_feed(crew, now, out);
 }
 
@@ -145,27 +149,34 @@ static uint64_t reservation(const struct crew *crew)
 	return crew->workers > 0 ? u64_max(least, u64_min(progress, RESERVE_MAX / RESERVE_GROWTH) * RESERVE_GROWTH) : 0;
 }
 
+/* Whether an edit or a request waits for a checkpoint that has not been taken. */
+static bool is_awaited(const struct crew_commit *commit)
+{
+	return commit->next_edits != commit->edits || commit->next_requests != commit->requests;
+}
+
 /* Encodes the group. If it has changed, or if its leases or an edit need a proof of leadership, that is a version to commit. */
 static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 {
 	struct crew_commit *commit = &crew->commit;
 	struct buffer previous = commit->encoded, errors = {0};
-	bool has_edit = commit->next_edits != commit->edits;
+	bool needs_proof = is_awaited(commit);
 	bool renews_leases = crew_is_ordered(crew) && crew->workers > 0 && now - commit->proven_at >= MEMBER_LEASE_RENEW_EVERY;
 
 	commit->next_lessees = crew->lessees_added;
 	commit->next_edits = commit->edits;
+	commit->next_requests = commit->requests;
 	commit->next_horizon = crew->account->cursor + reservation(crew);
 	commit->horizon = u64_min(commit->horizon, commit->next_horizon);
 	commit->cursor = crew->account->cursor;
-	commit->members = crew->workers;
+	commit->members = crew_attendance(crew);
 	commit->has_new_members = false;
 	commit->encoded_at = commit->due = now;
 	commit->encoded = (struct buffer){0};
 	encode(crew, &commit->encoded, &errors);
 	buffer_fini(&commit->errors);
 	commit->errors = errors;
-	if (!renews_leases && !has_edit && bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
+	if (!renews_leases && !needs_proof && bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
 		confirm(crew, now, out);
 	else
 		commit->next_version = rng_next(&crew->producer->streams->keys) >> 1 | 1;
@@ -182,8 +193,8 @@ static bool needs_checkpoint(const struct crew *crew, msec now)
 {
 	const struct crew_commit *commit = &crew->commit;
 
-	return now >= commit->due || commit->has_new_members || commit->members != crew->workers ||
-		commit->next_edits != commit->edits ||
+	return now >= commit->due || commit->has_new_members || commit->members != crew_attendance(crew) ||
+		is_awaited(commit) ||
 		(crew->workers > 0 && crew->account->cursor > commit->cursor + (commit->horizon - commit->cursor) / 2);
 }
 
@@ -194,7 +205,7 @@ msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink
 	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
 		struct crew_commit *commit = &crew->commit;
 
-		if (crew->workers == 0)
+		if (crew_attendance(crew) == 0)
 			crew_leases_expire(crew, now);
 		while (!is_in_flight(crew) && needs_checkpoint(crew, now))
 			take_checkpoint(crew, now, out);
@@ -214,9 +225,9 @@ static bool has_uncommitted_changes(const struct crew *crew)
 {
 	struct buffer encoded = {0};
 
-	if (is_in_flight(crew) || crew->commit.members != crew->workers || crew->commit.next_edits != crew->commit.edits)
+	if (is_in_flight(crew) || crew->commit.members != crew_attendance(crew) || is_awaited(&crew->commit))
 		return true;
-	if (crew->workers == 0)
+	if (crew_attendance(crew) == 0)
 		return crew->commit.due != MSEC_NEVER;
 	encode(crew, &encoded, NULL);
 	bool differs = !bytes_equal(buffer_bytes(&encoded), buffer_bytes(&crew->commit.encoded));
@@ -256,6 +267,7 @@ static void restore_record(struct account *account, const struct checkpoint_reco
 	record->attempts = stored->attempts;
 	record->status = stored->status;
 	record->is_marked = true;
+	record->is_leased = stored->state == CHECKPOINT_LEASED && stream_holder_ttl(stored->holder) > 0;
 	record->is_suspect = stored->state == CHECKPOINT_SUSPECT;
 	account_set_block(account, record, stored->state == CHECKPOINT_FAILED ? BLOCK_ACTIVE : BLOCK_NONE);
 }
@@ -320,6 +332,11 @@ bool leader_on_checkpoint(struct producer *producer, msec now, const struct stor
 	crews_expire(producer);
 	window_update(producer);
 	return is_valid;
+}
+
+bool leader_has_group(const struct producer *producer, const struct id *name)
+{
+	return crew_find(producer, name) != NULL;
 }
 
 bool leader_has_room_for_group(const struct producer *producer)

@@ -175,6 +175,7 @@ static struct group_delay delay_of(const struct crew *crew, msec now)
 		.attempts_max = crew_policy(crew).attempts,
 		.is_full = crew->account->cursor < producer->next && crew_is_at_limit(crew)};
 
+	load.waiting -= crew->callers.leases.count;
 	LIST_EACH (node, &crew->members)
 		load.waiting -= crew_member_of(node)->runs_commands ? crew_member_of(node)->held_count : 0;
 	return group_delay_judge(crew->account, now, &load);
@@ -201,7 +202,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.lost = account->lost,
 		.damaged = damaged_from(producer, account->cursor),
 		.delay = delay_of(crew, now),
-		.members = crew->workers};
+		.members = crew_member_count(crew)};
 
 	if (producer->past == NULL) {
 		size = size_in_memory(producer, now, backlog.offset);

@@ -202,7 +202,7 @@ static void serve(struct producer *producer, msec now, const struct record_curso
 		if (!crew->asks || crew->wanted < range.first || crew->wanted >= range.end)
 			continue;
 		crew_supply(crew, part, range);
-		if (crew->workers > 0)
+		if (crew_attendance(crew) > 0)
 			crew_feed(crew, now, out);
 	}
 }

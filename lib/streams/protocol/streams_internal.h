@@ -23,6 +23,7 @@
 #include "core/base/table.h"
 #include "streams/protocol/backlog.h"
 #include "streams/ledger/group_operation.h"
+#include "streams/ledger/lease_table.h"
 #include "streams/ledger/ledger.h"
 #include "streams/ledger/member_credit.h"
 #include "streams/records/field_survey.h"
@@ -535,7 +536,7 @@ struct crew_commit {
 	msec encoded_at;
 	uint64_t next_version, next_horizon;
 	uint64_t cursor;
-	size_t members;
+	size_t members;                        /* crew_attendance */
 	bool has_new_members;                  /* since then */
 	msec proven_at;                        /* when the last checkpoint that this leader has committed was taken */
 	uint64_t lessees, next_lessees;        /* crew.lessees_added in that checkpoint, and in the last one taken */
@@ -545,11 +546,26 @@ struct crew_commit {
 	struct buffer receipts;                /* as in struct group_checkpoint */
 	uint64_t edits;                        /* calls of crew_note_edit */
 	uint64_t next_edits, committed_edits;  /* of these: in the last checkpoint taken, and in the committed one */
+	uint64_t requests;                     /* of callers, which need a commit but do not stop delivery */
+	uint64_t next_requests, committed_requests;
 	struct queue results;                  /* of operations that wait for their commit; see leader_operations.c */
 	msec holders_until;                    /* until then, a member without a link may still process its records */
 };
 
+/* The callers that use leases instead of a link; see leader_leases.c. */
+struct crew_callers {
+	struct lease_table leases;
+	struct list waiting;                   /* struct lease_call: claims without records, the oldest first */
+	struct list answered;                  /* the other calls, by the commit that they wait for */
+	struct number_table claims;            /* of both lists, by holder */
+	size_t calls, waiting_count;
+	size_t answer_bytes;
+	msec active_until;                     /* 0: the group has no callers */
+	bool needs_feed;
+};
+
 struct crew {
+	struct crew_callers callers;           /* only with options.is_leader */
 	struct crew_commit commit;             /* only with options.is_leader */
 	struct memory_claim fixed_claim, records_claim;
 	uint64_t swept_turns;                  /* `turns` at the last sweep of leader_memory.c */
@@ -557,7 +573,7 @@ struct crew {
 	struct list place;                     /* in producer.crews or .absent */
 	struct producer *producer;
 	struct account *account;
-	/* Each open record of the account is held by a member, is in account->keys, or is in one of these lists: */
+	/* Each open record of the account is held, is in account->keys, or is in one of these lists: */
 	struct list unloaded;                  /* after a restart: to be read from the disk, by offset */
 	struct list ready;                     /* to be given, by offset, apart from a backlog of retries */
 	struct list suspects;                  /* the same, but each to a member that holds nothing else */
@@ -575,7 +591,7 @@ struct crew {
 	struct heap_node cursor_node;          /* in producer.cursors; see crew_note_cursor */
 	struct list members;                   /* struct subscription */
 	size_t workers;                        /* their number */
-	size_t held;                           /* records, by all workers */
+	size_t held;                           /* records, by all workers and leases */
 	uint64_t finished;                     /* records that members have acknowledged since it was created or restored */
 	uint64_t turns;                        /* messages with records so far */
 	struct pace pace;
@@ -589,6 +605,17 @@ struct crew {
 static inline struct crew *crew_of(struct list *node)
 {
 	return LIST_OF(node, struct crew, place);
+}
+
+static inline bool crew_has_callers(const struct crew *crew)
+{
+	return crew->callers.active_until != 0;
+}
+
+/* Its members with a link, and 1 for all callers. At 0, the group is not connected. */
+static inline size_t crew_attendance(const struct crew *crew)
+{
+	return crew->workers + crew_has_callers(crew);
 }
 
 static inline bool crew_is_ordered(const struct crew *crew)
@@ -640,6 +667,11 @@ void crew_note_cursor(struct crew *crew);                      /* its cursor or 
 enum error crew_refusal(const struct producer *producer, const struct wish *wish);
 /* false: the wish would create a group for which the owner's disk has no room, or too many groups are absent. */
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish);
+/* criteria: copied. The caller must connect the group. */
+struct crew *crew_create(struct producer *producer, msec now, const struct wish *wish, struct beginning begin,
+	const struct criteria *criteria);
+void crew_connect(struct crew *crew);                          /* after its attendance has risen */
+void crew_note_departure(struct crew *crew, msec now);         /* after it has fallen */
 /* Makes a subscriber, which is in the producer's table, a member of its group. Its criteria are freed. */
 void crew_join(struct subscription *worker, msec now, const struct wish *wish);
 /* Its subscription ends. Returns how many records it gives back. */
@@ -660,6 +692,7 @@ bool crew_load_copy(struct crew *crew, struct open_record *record); /* false: it
 /* The next record to give, opened if necessary. NULL: there is none now. */
 struct open_record *crew_next_record(struct crew *crew, msec now);
 struct open_record *crew_open_next(struct crew *crew, msec now); /* the same, but always one that is new in `ready` */
+struct open_record *crew_open_before(struct crew *crew, msec now, uint64_t end); /* likewise, whatever is reserved */
 size_t crew_headroom(const struct crew *crew);                 /* the number of records that it may still open */
 bool crew_is_at_limit(const struct crew *crew);                /* of open records */
 /* part: what the owner read, or NULL if the records in `range` are unreadable. */
@@ -671,6 +704,8 @@ size_t crew_member_memory(const struct subscription *worker);  /* bytes that its
 void crew_feed(struct crew *crew, msec now, struct outbox *out);               /* gives what there is to who has room */
 void crews_feed(struct producer *producer, msec now, struct outbox *out);
 void crew_make_ready(struct crew *crew, struct open_record *record);           /* unless it waits, or has failed for good */
+/* Counts a failed attempt of a record that is no longer held, and may free it. Returns when it is retried; 0: never. */
+msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, const struct member_failure *failed);
 bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done); /* false: it does not hold that record */
 bool crew_hear_failure(struct subscription *worker, msec now, const struct stream_message *failed); /* false: likewise */
 bool crew_answer(const struct subscription *worker, const struct stream_message *answer); /* false: as crew_hear */
@@ -709,6 +744,7 @@ void crew_leases_restore(struct crew *crew, msec now);
 void crew_leases_fini(struct crew *crew);
 void crew_leases_note_deletion(const struct crew *crew, msec now);
 void crew_leases_inherit(struct crew *crew, msec now);         /* for a new group, from a deleted one of its name */
+void crew_leases_wait_out(struct crew *crew, msec now, msec until); /* it delivers nothing before then */
 void crew_lease_join(struct subscription *worker, msec now);
 void crew_lease_leave(struct subscription *worker, const struct departure *how); /* before crew_take_back */
 void crew_lease_renew(struct subscription *worker, msec now, const struct stream_message *renew); /* it has a lessee */
@@ -731,9 +767,19 @@ void crew_note_failed(struct crew *crew, struct open_record *record); /* frees i
 /* After an operator's change: the group delivers nothing until a checkpoint with that change is committed. Returns a ticket. */
 uint64_t crew_note_edit(struct crew *crew);
 bool crew_has_committed_edit(const struct crew *crew, uint64_t ticket);
-/* These two are always true without options.is_leader. */
-bool crew_is_committed(const struct crew *crew, msec now);     /* recently enough to get records */
-bool crew_may_advance(const struct crew *crew);                /* its cursor */
+/* Recently enough for its members to get records. Always true without options.is_leader. */
+bool crew_is_committed(const struct crew *crew, msec now);
+uint64_t crew_horizon(const struct crew *crew);                /* members get no record from this offset on */
+void crew_list_records(const struct crew *crew, struct checkpoint_records *out); /* the open and the failed ones */
+
+/* leader_leases.c */
+size_t crew_member_count(const struct crew *crew);             /* with holders and waiting claims */
+size_t crew_callers_memory(const struct crew *crew);           /* bytes */
+void crew_callers_restore(struct crew *crew, msec now);        /* from the records with is_leased and `holder` */
+void crew_callers_fini(struct crew *crew);
+void crew_fill_claims(struct crew *crew, msec now);
+void crew_drop_lease(struct crew *crew, struct open_record *record); /* if it has one; the caller finishes the record */
+void crew_drop_leases(struct crew *crew, msec now);            /* likewise for all records */
 
 /* ---- a leader's part of the memory pool: leader_memory.c. Without producer.memory, nothing is limited ---- */
 

@@ -1,0 +1,44 @@
+/*
+ * lease_table.h - the leases (stream_lease.h) on the open records of one consumer group, by holder and by deadline.
+ *
+ * A holder exists for as long as it has a lease. The table does not change the records.
+ */
+#ifndef LEDGER_LEASE_TABLE_H
+#define LEDGER_LEASE_TABLE_H
+
+#include "streams/ledger/ledger.h"
+
+struct record_holder {
+	uint64_t id;
+	size_t added; /* leases so far */
+	struct list leases; /* struct record_lease, in the order of the claim */
+};
+
+struct record_lease {
+	struct list place;
+	struct heap_node expiry;
+	struct record_holder *holder;
+	struct open_record *record;
+};
+
+struct lease_table { /* zero-initialised is empty */
+	struct number_table holders; /* struct record_holder, by id */
+	struct heap expiries; /* of the leases that have started */
+	size_t count; /* of all leases */
+};
+
+void lease_table_fini(struct lease_table *table);
+size_t lease_table_memory(const struct lease_table *table); /* bytes */
+
+/* id: of a holder, valid for stream_holder_ttl. The lease cannot expire before it is started. */
+struct record_lease *lease_table_add(struct lease_table *table, uint64_t id, struct open_record *record);
+void lease_table_start(struct lease_table *table, msec now, struct record_lease *lease); /* or restarts it */
+void lease_table_remove(struct lease_table *table, struct record_lease *lease); /* frees it */
+
+/* These return NULL if there is none. */
+struct record_lease *lease_table_find(const struct lease_table *table, uint64_t id, uint64_t offset);
+struct record_lease *lease_table_first_of(const struct lease_table *table, uint64_t id);
+struct record_lease *lease_table_next_due(const struct lease_table *table, msec *due); /* *due is then MSEC_NEVER */
+msec lease_table_last_due(const struct lease_table *table); /* 0: no lease has started */
+
+#endif

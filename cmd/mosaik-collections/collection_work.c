@@ -8,7 +8,7 @@
 
 #include "core/base/memory.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/mosaik-collections/job_runner.h"
+#include "cmd/mosaik-collections/job_command.h"
 #include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/notice.h"
 #include "io/os/stdio.h"
@@ -22,7 +22,8 @@ struct work {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct job_claim claim;
-	struct job_runner *runner;      /* one for each slot */
+	struct slot_command command;
+	struct command_slot *runner;    /* one for each slot; a batch uses that of its first one */
 	msec drain_at;                  /* -W, by the remote's clock */
 	int signal;       /* received, and not yet handled */
 	int first_signal;               /* 0: none yet */
@@ -36,15 +37,28 @@ struct work {
 	int status;
 };
 
-static void log_job(const struct work *work, const struct job_slot *slot, const char *event)
+static void log_jobs(const struct work *work, const struct job_slot *slot, size_t count, const char *event)
 {
 	struct buffer key = {0};
 	char shown[VALUES_SHOWN_SIZE];
 
 	type_print(work->claim.pool.options.shape.type[PART_KEY], buffer_bytes(&slot->part[PART_KEY]), &key);
 	values_quote(buffer_bytes(&key), shown);
-	warn("job '%s', attempt %" PRIu64 ": %s", shown, slot->attempt, event);
+	if (count > 1)
+		warn("batch of %zu jobs from '%s', attempt %" PRIu64 ": %s", count, shown, slot->attempt, event);
+	else
+		warn("job '%s', attempt %" PRIu64 ": %s", shown, slot->attempt, event);
 	buffer_fini(&key);
+}
+
+static void log_job(const struct work *work, const struct job_slot *slot, const char *event)
+{
+	log_jobs(work, slot, 1, event);
+}
+
+static void log_run(const struct work *work, const struct job_slot *first, const char *event)
+{
+	log_jobs(work, first, job_batch_count(first), event);
 }
 
 static void stop_without_reader(struct work *work)
@@ -71,7 +85,7 @@ static void log_failure(struct work *work, const struct job_slot *slot, enum job
 	const struct retry_decision next = job_decide(slot);
 	const bool has_seconds = next.delay % 1000 == 0;
 	const char *cause = how == JOB_EXIT_TIMEOUT ? "exceeded --job-timeout"
-						    : work->runner[slot - work->claim.pool.slot].failure;
+						    : command_slot_cause(&work->runner[slot - work->claim.pool.slot]);
 	char status[32], event[512];
 
 	snprintf(status, sizeof status, "exit status %d", slot->failure.status);
@@ -83,7 +97,14 @@ static void log_failure(struct work *work, const struct job_slot *slot, enum job
 		snprintf(event, sizeof event, "%s; retrying in %" PRId64 " %s", cause,
 			has_seconds ? next.delay / 1000 : next.delay, has_seconds ? "s" : "ms");
 	}
-	log_job(work, slot, event);
+	log_run(work, slot, event);
+}
+
+static bool has_lost_job(const struct job_slot *slot)
+{
+	while (slot != NULL && !slot->timing.is_lost)
+		slot = slot->next;
+	return slot != NULL;
 }
 
 static void on_exit_of(struct work *work, struct job_slot *slot, struct guardian_end *end)
@@ -91,20 +112,21 @@ static void on_exit_of(struct work *work, struct job_slot *slot, struct guardian
 	if (slot->part[PART_VALUE].size > 0) /* an empty job does not show whether the command reads */
 		record_argument_check_read(work->invocation->command, end);
 	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
+	struct work_failure failure = command_slot_failure(&work->runner[slot - work->claim.pool.slot], end->status);
 	bool was_slowed = breaker_is_open(&work->claim.pool.breaker);
 
 	if (how != JOB_EXIT_TIMEOUT && end->status != 0 && end->lease_was_over)
 		how = JOB_EXIT_LEASE_OVER;
-	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how, &WORK_FAILURE(end->status));
+	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how, &failure);
 	if (how == JOB_EXIT_NOT_STARTED && end->status != EXIT_WRAPPER) {
 		work->status = end->status;   /* CMD is missing or not executable, so no other job could run either */
 		job_pool_drain(&work->claim.pool);
 	} else if (how == JOB_EXIT_LEASE_OVER && work->claim.pool.phase != JOB_POOL_ABORTING) {
-		log_job(work, slot,
-			slot->timing.is_lost ? "stopped, because it was changed or removed, or its lease has expired"
-					     : "stopped, because its lease could not be renewed in time");
+		log_run(work, slot,
+			has_lost_job(slot) ? "stopped, because it was changed or removed, or its lease has expired"
+					   : "stopped, because its lease could not be renewed in time");
 	} else if (how == JOB_EXIT_NO_READER) {
-		log_job(work, slot, "failed after the reader of the output had exited; the attempt does not count");
+		log_run(work, slot, "failed after the reader of the output had exited; the attempt does not count");
 		stop_without_reader(work);
 	} else if (how != JOB_EXIT_SUCCESS && slot->verdict == JOB_FAILED) {
 		log_failure(work, slot, how);
@@ -114,18 +136,25 @@ static void on_exit_of(struct work *work, struct job_slot *slot, struct guardian
 			BREAKER_JOBS);
 }
 
-static void supervise(struct work *work, struct job_slot *slot, struct job_runner *runner)
+static void supervise(struct work *work, struct job_slot *slot)
 {
+	struct command_slot *runner = &work->runner[slot - work->claim.pool.slot];
 	struct guardian_end end;
+	bool is_done;
 
-	if (slot->state == JOB_RUNNING && job_runner_turn(runner, job_pool_stop_at(&work->claim.pool, slot), &end))
+	if (slot->state == JOB_RUNNING && !slot->is_follower &&
+		command_slot_turn(runner, job_pool_stop_at(&work->claim.pool, slot), &end)) {
+		command_slot_renew(runner, MSEC_NEVER);
 		on_exit_of(work, slot, &end);
-	if (slot->state != JOB_SWEEPING || !job_runner_sweep(runner, slot->verdict == JOB_DONE))
+	}
+	if (!job_batch_is_sweeping(slot, &is_done) || !command_slot_sweep(runner, is_done))
 		return;
-	if (slot->verdict == JOB_LOST && slot->outcome != OUTCOME_MISMATCH)   /* a job may reschedule or remove itself */
-		log_job(work, slot, "succeeded, but it had been changed or removed, or its lease had expired");
-	else if (slot->verdict == JOB_UNCERTAIN)
-		log_job(work, slot, UNANSWERED);
+	for (const struct job_slot *job = slot; job != NULL; job = job->next) {
+		if (job->verdict == JOB_LOST && job->outcome != OUTCOME_MISMATCH) /* a job may reschedule or remove itself */
+			log_job(work, job, "succeeded, but it had been changed or removed, or its lease had expired");
+		else if (job->verdict == JOB_UNCERTAIN)
+			log_job(work, job, UNANSWERED);
+	}
 	job_pool_on_swept(slot);
 }
 
@@ -248,12 +277,10 @@ static void step(struct work *work)
 	struct job_pool *pool = &work->claim.pool;
 
 	for (size_t i = 0; i < pool->options.slots; i++)
-		supervise(work, &pool->slot[i], &work->runner[i]);
-	for (size_t i = 0; i < pool->options.slots; i++) {
-		if (!job_pool_start(pool, guardian_clock(), &pool->slot[i]))
-			continue;
-		job_runner_start(&work->runner[i], work->invocation, &work->claim, &pool->slot[i]);
-		supervise(work, &pool->slot[i], &work->runner[i]);
+		supervise(work, &pool->slot[i]);
+	for (struct job_slot *slot; (slot = job_pool_start_next(pool, guardian_clock())) != NULL;) {
+		job_command_work(&work->runner[slot - pool->slot], pool, slot, work->invocation->settings->worker.framing);
+		supervise(work, slot);
 	}
 	job_claim_send(&work->claim);
 }
@@ -264,7 +291,7 @@ static bool await_event(struct work *work)
 	msec until = msec_min(job_pool_deadline(&work->claim.pool), work->abort_at);
 
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
-		until = msec_min(until, job_runner_deadline(&work->runner[i]));
+		until = msec_min(until, command_slot_deadline(&work->runner[i]));
 	if (work->claim.pool.unused_at > guardian_clock())
 		until = msec_min(until, work->claim.pool.unused_at); /* for check_outage */
 	else if (unanswered_at(work) > guardian_clock())
@@ -278,9 +305,9 @@ static bool await_event(struct work *work)
 static int finish(struct work *work)
 {
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
-		job_runner_stop(&work->runner[i]);
+		command_slot_stop(&work->runner[i]);
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++) {
-		job_runner_fini(&work->runner[i]);
+		command_slot_fini(&work->runner[i]);
 		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
 			continue;
 		log_job(work, &work->claim.pool.slot[i], UNANSWERED);
@@ -299,8 +326,12 @@ static int finish(struct work *work)
 static int run_pool(struct work *work, const struct collection_shape *shape)
 {
 	const struct collection_settings *settings = work->invocation->settings;
+	const struct command_style *style = &(
+		struct command_style){.protocol = settings->worker.protocol, .argument = settings->worker.as_argument};
 	struct job_pool_options options = {.shape = *shape,
-		.slots = settings->parallel > 0 ? settings->parallel : 1,
+		.slots = (settings->parallel > 0 ? settings->parallel : 1) * command_style_records(style),
+		.batch = style->batch,
+		.rejects = style->reject_on != NULL || style->batch.size > 0,
 		.jobs_max = settings->count,
 		.timeout = settings->job_timeout,
 		.idle = msec_max(settings->worker.idle, 1),
@@ -310,6 +341,10 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 
 	job_claim_init_pool(&work->claim, work->remote, options);
 	work->runner = memory_new(options.slots * sizeof *work->runner);
+	work->command = (struct slot_command){remote_runtime(work->remote), work->invocation->command, style,
+		LEASE_CLIENT_GRACE};
+	for (size_t i = 0; i < options.slots; i++)
+		command_slot_init(&work->runner[i], &work->command);
 	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
 		receive(work);
@@ -354,7 +389,7 @@ int collection_work_run(const struct collection_invocation *invocation)
 	work.remote = collection_find(invocation, wanted, &shape);
 	work.drain_at = msec_after(remote_started(work.remote), settings->common.timeout);
 	remote_deadline(work.remote, MSEC_NEVER);
-	remote_set_idempotent(work.remote, true);   /* the pool copes with a failover during any request */
+	remote_set_idempotent(work.remote, true); /* the pool copes with a failover during any request */
 	remote_capture_signals(work.remote, &work.signal);
 	remote_follow(work.remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
 	status = remote_free(work.remote, run_pool(&work, &shape));

@@ -9,6 +9,7 @@
 
 #include "cmd/shared/verbs/change_text.h"
 #include "cmd/shared/stdio/hook.h"
+#include "core/base/minmax.h"
 #include "io/os/stdio.h"
 #include "stores/collections/pqueue_control.h"
 
@@ -20,30 +21,97 @@ static void set_number(const char *name, uint64_t number)
 	setenv(name, text, 1);
 }
 
-void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
-	char *const *argv, const struct buffer *framed)
+/* Appends the job's value. */
+static void export_job(const struct collection_shape *shape, const struct job_slot *slot, struct buffer *value)
 {
-	struct buffer value = {0};
-	struct bytes input;
-	struct guardian_options options = {.argv = argv,
-		.input = &input,
-		.lease_until = job_pool_stop_at(&claim->pool, slot),
-		.grace = LEASE_CLIENT_GRACE,
-		.has_strict_grace = true,
-		.may_spare = true};
-
-	change_text_entry_environment(&claim->pool.options.shape,
+	change_text_entry_environment(shape,
 		&(struct change){.has_key = true,
 			.has_value = true,
 			.has_priority = true,
 			.key = buffer_bytes(&slot->part[PART_KEY]),
 			.value = buffer_bytes(&slot->part[PART_VALUE]),
 			.priority = buffer_bytes(&slot->part[PART_PRIORITY])},
-		&value);
-	set_number("MOSAIK_TRY", slot->attempt);
-	set_number("MOSAIK_TOKEN", slot->version);
-	input = buffer_bytes(framed ? framed : &value);
-	lease_supervisor_start(command, runtime_loop(remote_runtime(claim->remote)), &options);
+		value);
+}
+
+/* Every lease of a batch holds at its start, so the newest token is also below the next token of each job. */
+static void export_attempt(const struct job_slot *slot)
+{
+	uint64_t attempt = 0, token = 0;
+
+	for (; slot != NULL; slot = slot->next) {
+		attempt = u64_max(attempt, slot->attempt);
+		token = u64_max(token, slot->version);
+	}
+	set_number("MOSAIK_TRY", attempt);
+	set_number("MOSAIK_TOKEN", token);
+}
+
+void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
+	char *const *argv)
+{
+	struct buffer value = {0};
+
+	export_job(&claim->pool.options.shape, slot, &value);
+	export_attempt(slot);
+	struct bytes input = buffer_bytes(&value);
+
+	lease_supervisor_start(command, runtime_loop(remote_runtime(claim->remote)),
+		&(struct guardian_options){.argv = argv,
+			.input = &input,
+			.lease_until = job_pool_stop_at(&claim->pool, slot),
+			.grace = LEASE_CLIENT_GRACE,
+			.has_strict_grace = true,
+			.may_spare = true});
+	buffer_fini(&value);
+}
+
+/* Appends what the command receives. Returns NULL, or the reason why the framing cannot hold the value. */
+static const char *frame_job(const struct command_style *style, enum framing framing, const struct collection_shape *shape,
+	const struct job_slot *slot, struct buffer *out)
+{
+	const char *refusal = NULL;
+	struct buffer value = {0};
+	struct bytes part[PARTS];
+
+	for (unsigned i = 0; i < PARTS; i++)
+		part[i] = buffer_bytes(&slot->part[i]);
+	if (framing == FRAMING_JSON) {
+		verb_show_entry(&(struct verb_call){.shape = shape, .options = &(struct verb_options){.form = VERB_JSON}}, 0,
+			part, out);
+		out->size -= style->argument || style->protocol != WORKER_NONE;   /* the line feed */
+		return NULL;
+	}
+	type_print(shape->type[PART_VALUE], part[PART_VALUE], &value);
+	if (style->batch.size > 0)
+		refusal = command_style_frame_batched(style, framing, buffer_bytes(&value), NULL, out);
+	else if (record_frame(framing, buffer_bytes(&value), NULL, out) != OK)
+		refusal = "-F null cannot pass a NUL byte";
+	buffer_fini(&value);
+	return refusal;
+}
+
+void job_command_work(struct command_slot *runner, const struct job_pool *pool, const struct job_slot *slot,
+	enum framing framing)
+{
+	const struct command_style *style = runner->command->style;
+	struct buffer input = {0}, value = {0};
+	const char *refusal = NULL;
+
+	for (const struct job_slot *job = slot; job != NULL && refusal == NULL; job = job->next)
+		refusal = frame_job(style, framing, &pool->options.shape, job, &input);
+	if (style->protocol == WORKER_NONE && style->batch.size == 0)
+		export_job(&pool->options.shape, slot, &value);
+	if (style->protocol == WORKER_NONE)
+		export_attempt(slot);
+	if (refusal != NULL)
+		command_slot_refuse(runner, refusal);
+	else /* a job has a lease, so its turn reports a failed start */
+		(void)command_slot_start(runner,
+			&(struct slot_job){.work = {slot->version, job_is_repeat(slot), buffer_bytes(&input)},
+				.stop_at = job_pool_stop_at(pool, slot),
+				.may_spare = true});
+	buffer_fini(&input);
 	buffer_fini(&value);
 }
 

@@ -6,14 +6,14 @@
 
 #include "cmd/mosaik-collections/collection_settings.h"
 #include "cmd/shared/lease/job_claim.h"
-#include "cmd/shared/lease/lease_supervisor.h"
+#include "cmd/shared/lease/command_slot.h"
 
-/*
- * Starts the command of a RUNNING slot, as lease_supervisor_start does. Sets the job's variables in this process.
- * framed: its stdin; NULL: the job's value.
- */
+/* Starts the command of `take` for a RUNNING slot, as lease_supervisor_start does. Sets the job's variables in this process. */
 void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
-	char *const *argv, const struct buffer *framed);
+	char *const *argv);
+/* The same for `work`, and the first slot of a batch. Call command_slot_turn before the loop next waits. */
+void job_command_work(struct command_slot *runner, const struct job_pool *pool, const struct job_slot *slot,
+	enum framing framing);
 /* Returns the claim that --max, --attempts and --retry ask for. */
 struct lease_take job_command_take(const struct collection_settings *settings);
 /* Classifies the end of a job's command, regardless of its lease. */

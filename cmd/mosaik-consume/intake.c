@@ -12,6 +12,7 @@
 #include "cmd/mosaik-consume/resume.h"
 #include "cmd/shared/session/refusal.h"
 #include "node/node_refusal.h"
+#include "streams/protocol/stream_wire.h"
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */
 #define TURN_BATCHES 64                  /* facts handled in one turn, before the network is served again */
@@ -88,6 +89,8 @@ static void write_batch(struct consume *consume, const struct streams_fact *fact
 
 static void run_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
 {
+	uint64_t size = (fact->tries & STREAM_TRIES_ALONE) != 0 ? 1 : consume->settings.style.batch.size;
+
 	if (consume->worker.is_on && count < fact->count)
 		worker_return(&consume->worker, consume_node(consume),
 			&(struct runner_rest){fact->link, fact->sequence + count, fact->count - count});
@@ -97,7 +100,8 @@ static void run_batch(struct consume *consume, const struct streams_fact *fact, 
 			.provenance = provenance_of(consume, fact),
 			.message = fact->message,
 			.records = fact->records,
-			.most = count});
+			.most = count,
+			.batch_limit = batch_limit(size, fact->attempts, fact->policy.attempts)});
 }
 
 static void take_batch(struct consume *consume, const struct streams_fact *fact)
@@ -113,6 +117,7 @@ static void take_batch(struct consume *consume, const struct streams_fact *fact)
 		}
 	}
 	mismatch_check_framing(consume, source_of(consume, fact->consumer), fact);
+	mismatch_check_policy(consume, source_of(consume, fact->consumer), fact);
 	ordered_check_key(consume, fact);
 	if (consume->records == 0 && consume->worker.is_on && consume->runner == NULL)
 		end_torn_record(consume);
@@ -217,8 +222,8 @@ static void on_gap(struct consume *consume, const struct streams_fact *fact, con
 {
 	/* The producer does not know how many of its deleted records are that new. */
 	if (consume->settings.from.kind == ORIGIN_AGE && consume->records == 0 && !consume->worker.is_on) {
-		warn("the records of producer %s before offset %llu were deleted; '--from begin' accepts that",
-			peer, (unsigned long long)(fact->sequence + fact->count));
+		warn("the records of producer %s before offset %llu were deleted; '--from begin' accepts that", peer,
+			(unsigned long long)(fact->sequence + fact->count));
 		note_data_error(consume, "records since the time of --from may have been deleted");
 		return;
 	}
@@ -358,12 +363,23 @@ static void warn_lost(const struct consume *consume, const struct streams_fact *
 	}
 }
 
+static bool needs_0_8(const struct consume_settings *settings)
+{
+	return settings->backoff != NULL || settings->style.reject_on != NULL || settings->style.batch.size > 0;
+}
+
 static void on_lost(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	bool was_active = readings_lose(&consume->readings, fact->link);
 
 	if (is_denied(consume, fact)) {
 		consume_finish(consume, EXIT_REFUSED);
+		return;
+	}
+	if (fact->reason == ERROR_OLDER_RELEASE && needs_0_8(&consume->settings)) {
+		report("older-release", NULL, "producer %s does not support --backoff, --reject-on or --batch: upgrade it",
+			peer);
+		consume_finish(consume, EXIT_PROTOCOL);
 		return;
 	}
 	/* Not lost: a producer that never answered (it may be a stale catalog entry), and one that refused us. */

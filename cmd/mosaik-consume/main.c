@@ -424,6 +424,11 @@ static void start_no_more(struct consume *consume)
 
 	ASSERT(consume->done);
 	(void)intake_take_prefetched(consume);
+	if (consume->runner && runner_has_queued(consume->runner)) {
+		consume->records -= runner_return_queued(consume->runner);
+		readings_cut(&consume->readings);
+		worker_report(&consume->worker, consume_node(consume), consume->runner);
+	}
 	if (!consume->runner || !runner_has_job(consume->runner))
 		return;
 	rest = runner_drop_job(consume->runner);
@@ -607,7 +612,7 @@ static void stop_at_failure(struct consume *consume)
 /* Returns as runner_start does. A member gets one message for each free slot, so it takes them all before it polls its slots. */
 static int start_commands(struct consume *consume)
 {
-	bool has_job = intake_take_prefetched(consume) || runner_has_job(consume->runner);
+	bool has_job = intake_take_prefetched(consume) || runner_has_job(consume->runner) || runner_has_queued(consume->runner);
 	int status = !has_job || follow_rotation(consume) ? 0 : EXIT_IO;
 
 	while (status == 0 && runner_has_job(consume->runner)) {
@@ -619,7 +624,7 @@ static int start_commands(struct consume *consume)
 			(void)intake_take_prefetched(consume);
 		}
 	}
-	return status;
+	return status != 0 || !runner_has_queued(consume->runner) ? status : runner_start_batches(consume->runner, consume->done);
 }
 
 /*

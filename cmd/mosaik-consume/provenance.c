@@ -81,3 +81,8 @@ void provenance_export(const struct provenance *provenance, uint64_t offset)
 	set_variable("MOSAIK_CERTIFIED_SOURCE", record->certified_source);
 	set_variable("MOSAIK_PRODUCED", record->produced > 0 ? produced : NULL);
 }
+
+void provenance_export_batch(bool has_redelivery)
+{
+	set_variable("MOSAIK_AGAIN", has_redelivery ? "1" : NULL);
+}

@@ -22,5 +22,7 @@ struct provenance *provenance_new(const struct session *session, const struct st
 
 /* Sets the MOSAIK_* variables for the record at this offset, and unsets those that have no value. */
 void provenance_export(const struct provenance *provenance, uint64_t offset);
+/* The records of a --batch differ, so its command gets only MOSAIK_AGAIN. */
+void provenance_export_batch(bool has_redelivery);
 
 #endif

@@ -1,18 +1,21 @@
 /*
  * runner.c - see runner.h.
  *
- * There is one batch at a time, so no more records wait than a producer puts into one batch. The producer gets no
+ * There is one job at a time, so no more records wait than a producer puts into one message. The producer gets no
  * credit for the others yet.
  */
 #include "cmd/mosaik-consume/runner.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
-#include "cmd/mosaik-consume/slot.h"
+#include "cmd/mosaik-consume/batch_queue.h"
+#include "cmd/shared/lease/command_slot.h"
 #include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
@@ -21,6 +24,7 @@
 #include "stores/jobs/send_ahead.h"
 
 #define PIPELINE_MAX 32          /* records that one persistent command has at a time */
+#define SUBJECT_SIZE 80
 
 struct pipelined {
 	uint64_t number;
@@ -29,18 +33,20 @@ struct pipelined {
 
 struct runner {
 	struct runtime *runtime;
-	char *const *argv;
+	struct slot_command command;
 	struct acks *receipts;
 	const struct consume_settings *settings;
 	struct lease_clock clock;
 	struct started {             /* [parallel]: what runs there */
 		uint64_t number;         /* counting from 1; 0: the slot is free */
 		struct command_slot slot;
+		msec lease_until, timeout_at; /* by guardian_clock; MSEC_NEVER: none */
 		struct runner_outcome record;
-		struct queue behind;     /* struct pipelined: the later records that its command has */
+		struct queue behind;     /* struct pipelined: the later records that its command has, or the rest of its batch */
 		struct send_ahead pace;
 		size_t limit;            /* records that it may have, as of the last runner_reap */
 	} *of;
+	struct batch_queue queued;
 	struct queue outcomes;       /* struct runner_outcome */
 	uint64_t started;
 	bool is_stopping;            /* runner_interrupt was called */
@@ -55,6 +61,11 @@ struct runner {
 	struct buffer input;         /* of the command that is being started */
 };
 
+static bool runs_batches(const struct runner *runner)
+{
+	return runner->settings->style.batch.size > 0;
+}
+
 static size_t load_of(const struct started *started)
 {
 	return (started->number != 0) + started->behind.count - started->behind.first;
@@ -64,11 +75,25 @@ static void update_limits(struct runner *runner)
 {
 	msec now = runtime_now(runner->runtime);
 
+	if (runs_batches(runner)) {
+		runner->room = runner->parallel * runner->settings->style.batch.size - runner->running - batch_queue_count(&runner->queued);
+		return;
+	}
 	runner->room = 0;
 	for (struct started *started = runner->of; started < runner->of + runner->parallel; started++) {
 		started->limit = send_ahead_limit(&started->pace, now, runner->depth);
 		runner->room += started->limit - u64_min(load_of(started), started->limit);
 	}
+}
+
+/* A delay between the two readings only makes the offset smaller. */
+static void update_clock(struct lease_clock *clock)
+{
+	msec since_boot = guardian_clock();
+	struct timespec time;
+
+	clock_gettime(CLOCK_MONOTONIC, &time);
+	lease_clock_update(clock, (msec)time.tv_sec * 1000 + time.tv_nsec / 1000000, since_boot);
 }
 
 struct runner *runner_new(struct runtime *runtime, char *const *argv, const struct consume_settings *settings, struct acks *receipts)
@@ -78,17 +103,16 @@ struct runner *runner_new(struct runtime *runtime, char *const *argv, const stru
 
 	ASSERT(parallel > 0);
 	runner->runtime = runtime;
-	runner->argv = argv;
+	runner->command = (struct slot_command){runtime, argv, &settings->style, MEMBER_LEASE_GRACE};
 	runner->parallel = parallel;
 	runner->depth = settings->style.protocol != WORKER_NONE ? u64_min(1 + settings->prefetch / parallel, PIPELINE_MAX) : 1;
 	runner->receipts = receipts;
 	runner->interrupted = UINT64_MAX;
 	runner->settings = settings;
 	runner->of = memory_new(parallel * sizeof *runner->of);
-	for (size_t i = 0; settings->style.protocol != WORKER_NONE && i < parallel; i++)
-		runner->of[i].slot.persistent = persistent_command_new(runtime_loop(runtime), argv,
-			settings->style.protocol, MEMBER_LEASE_GRACE);
-	slot_update_clock(&runner->clock);
+	for (size_t i = 0; i < parallel; i++)
+		command_slot_init(&runner->of[i].slot, &runner->command);
+	update_clock(&runner->clock);
 	update_limits(runner);
 	return runner;
 }
@@ -96,19 +120,26 @@ struct runner *runner_new(struct runtime *runtime, char *const *argv, const stru
 void runner_close(struct runner *runner)
 {
 	for (size_t i = 0; runner && i < runner->parallel; i++)
-		persistent_command_close(runner->of[i].slot.persistent);
-	for (size_t i = 0; runner && i < runner->parallel; i++) {
-		persistent_command_free(runner->of[i].slot.persistent);
-		runner->of[i].slot.persistent = NULL;
-	}
+		command_slot_stop(&runner->of[i].slot);
+	for (size_t i = 0; runner && i < runner->parallel; i++)
+		command_slot_fini(&runner->of[i].slot);
+}
+
+/* Returns NULL if every slot runs a command. */
+static struct started *idle_place(const struct runner *runner)
+{
+	for (size_t i = 0; i < runner->parallel; i++)
+		if (runner->of[i].number == 0)
+			return &runner->of[i];
+	return NULL;
 }
 
 msec runner_deadline(const struct runner *runner)
 {
-	msec due = MSEC_NEVER;
+	msec due = idle_place(runner) ? batch_queue_start_at(&runner->queued, &runner->settings->style.batch) : MSEC_NEVER;
 
-	for (size_t i = 0; i < runner->parallel && runner->of[i].slot.persistent; i++)
-		due = msec_min(due, persistent_command_deadline(runner->of[i].slot.persistent));
+	for (size_t i = 0; i < runner->parallel; i++)
+		due = msec_min(due, command_slot_deadline(&runner->of[i].slot));
 	return due == MSEC_NEVER ? due : runtime_now(runner->runtime) + msec_max(due - guardian_clock(), 0);
 }
 
@@ -119,6 +150,7 @@ void runner_free(struct runner *runner)
 	ASSERT(runner->running == 0);
 	runner_drop_job(runner);
 	buffer_fini(&runner->input);
+	batch_queue_fini(&runner->queued);
 	for (size_t i = 0; i < runner->parallel; i++)
 		queue_fini(&runner->of[i].behind);
 	memory_free(runner->of);
@@ -152,7 +184,7 @@ struct runner_rest runner_drop_job(struct runner *runner)
 
 bool runner_is_idle(const struct runner *runner)
 {
-	return runner->running == 0 && runner->rejected == 0 && !runner_has_job(runner);
+	return runner->running == 0 && runner->rejected == 0 && !runner_has_job(runner) && !runner_has_queued(runner);
 }
 
 static msec lease_of(const struct runner *runner, const struct runner_outcome *record)
@@ -160,6 +192,27 @@ static msec lease_of(const struct runner *runner, const struct runner_outcome *r
 	if (runner->settings->mode.order == ORDER_NONE)
 		return MSEC_NEVER;
 	return lease_clock_convert(&runner->clock, node_lease_until(runtime_node(runner->runtime), record->link, record->sequence));
+}
+
+/* Returns the end of the shortest lease of the running records. */
+static msec lease_of_run(const struct runner *runner, const struct started *started)
+{
+	const struct pipelined *rest = queue_first(&started->behind, sizeof *rest);
+	msec until = lease_of(runner, &started->record);
+
+	for (size_t n = 0; until != MSEC_NEVER && runs_batches(runner) && n + 1 < load_of(started); n++)
+		until = msec_min(until, lease_of(runner, &rest[n].record));
+	return until;
+}
+
+static size_t size_of_run(const struct runner *runner, const struct started *started)
+{
+	return runs_batches(runner) ? load_of(started) : 1;
+}
+
+static void put_outcome(struct runner *runner, const struct runner_outcome *outcome)
+{
+	*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof *outcome) = *outcome;
 }
 
 /* Every later command would fail too, so the failure must not count against its record. */
@@ -174,24 +227,29 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 	bool has_timed_out)
 {
 	unsigned long long offset = started->record.sequence;
+	char subject[SUBJECT_SIZE];
 
 	if (end->was_not_started)   /* an earlier process may have read a pipelined record */
 		return runner->depth > 1 ? TASK_INTERRUPTED : TASK_NOT_STARTED;
+	if (end->status == 0 && !end->lease_was_over)
+		return TASK_DONE;
+	if (size_of_run(runner, started) > 1)
+		snprintf(subject, sizeof subject, "the batch of %zu records from %llu", load_of(started), offset);
+	else
+		snprintf(subject, sizeof subject, "record %llu", offset);
 	if (end->lease_was_over) {
-		warn("the command for record %llu was stopped, because its lease was not renewed in time; it will be redelivered", offset);
+		warn("the command for %s was stopped, because its lease was not renewed in time; it will be redelivered", subject);
 		return TASK_INTERRUPTED;
 	}
-	if (end->status == 0)
-		return TASK_DONE;
 	if (has_lost_reader(runner, end))
 		return TASK_INTERRUPTED;
 	if (has_timed_out)
-		warn("an attempt at record %llu has failed: the command exceeded --job-timeout", offset);
-	else if (started->slot.persistent)
-		warn("an attempt at record %llu %s: %s", offset, runner->is_stopping ? "was interrupted" : "has failed",
-			persistent_command_failure(started->slot.persistent));
+		warn("an attempt at %s has failed: the command exceeded --job-timeout", subject);
+	else if (command_slot_cause(&started->slot))
+		warn("an attempt at %s %s: %s", subject, runner->is_stopping ? "was interrupted" : "has failed",
+			command_slot_cause(&started->slot));
 	else
-		warn("'%s' exited with status %d for record %llu", runner->argv[0], end->status, offset);
+		warn("'%s' exited with status %d for %s", runner->command.argv[0], end->status, subject);
 	return runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
 }
 
@@ -207,20 +265,44 @@ static void note_failure(struct runner *runner, uint64_t number)
 		runner->interrupted = u64_min(runner->interrupted, number);
 }
 
-/* The record of the slot has ended. The next pipelined one, if any, takes its place. */
+/* count: the records of the run. A rejection blames the data, so it does not slow the member down. */
+static void describe_failure(struct runner_outcome *record, struct work_failure failure, size_t count)
+{
+	record->error = failure.error.size > 0 ? blob_copy(failure.error) : NULL;
+	failure.error = record->error ? blob_bytes(record->error) : failure.error;
+	record->failed.failure = batch_failure(failure, count);
+	record->failed.scope = count == 1 ? FAILED_ALONE : failure.is_rejected ? FAILED_BATCH_REST : FAILED_BATCH_FIRST;
+}
+
+/* The other records of a batch have the result of its first one. */
+static void finish_batch(struct runner *runner, struct started *started)
+{
+	struct pipelined next;
+
+	while (queue_take(&started->behind, &next, sizeof next)) {
+		next.record.result = started->record.result;
+		next.record.failed = (struct member_failure){started->record.failed.failure, FAILED_BATCH_REST};
+		next.record.error = started->record.error ? blob_keep(started->record.error) : NULL;
+		put_outcome(runner, &next.record);
+		runner->running--;
+	}
+}
+
+/* The record or batch of the slot has ended. The next pipelined record, if any, takes its place. */
 static void finish(struct runner *runner, struct started *started, struct guardian_end end, struct runner_ended *ended)
 {
 	struct runner_outcome *record = &started->record;
-	bool has_timed_out = slot_has_timed_out(&started->slot, &end);
+	bool has_timed_out = end.lease_was_over && started->timeout_at != MSEC_NEVER && started->timeout_at <= started->lease_until;
 	struct pipelined next;
 
 	if (has_timed_out)
 		end = (struct guardian_end){.status = JOB_TIMEOUT_STATUS};
-	record_argument_check_read(runner->argv, &end);
-	record->status = end.status;
+	record_argument_check_read(runner->command.argv, &end);
 	record->result = result_of(runner, started, &end, has_timed_out);
-	if (record->result == TASK_FAILED)
+	if (record->result == TASK_FAILED) {
+		describe_failure(record, command_slot_failure(&started->slot, end.status), size_of_run(runner, started));
 		note_failure(runner, started->number);
+	}
 	if (record->result != TASK_DONE && record->result != TASK_FAILED && !end.lease_was_over) {
 		runner->interrupted = u64_min(runner->interrupted, started->number);
 		ended->interrupted++;
@@ -233,12 +315,38 @@ static void finish(struct runner *runner, struct started *started, struct guardi
 	started->number = 0;
 	runner->running--;
 	send_ahead_count(&started->pace, runtime_now(runner->runtime));
-	*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof *record) = *record;
+	put_outcome(runner, record);
+	if (runs_batches(runner))
+		finish_batch(runner, started);
 	if (!queue_take(&started->behind, &next, sizeof next))
 		return;
 	started->number = next.number;
 	started->record = next.record;
-	slot_continue(&started->slot, timeout_at(runner));
+	started->timeout_at = timeout_at(runner);
+}
+
+/* Without a lease, a command that succeeds may leave processes running, as it may without a guardian. */
+static bool spares_children(const struct started *started)
+{
+	return started->lease_until == MSEC_NEVER;
+}
+
+/* Renews the lease of the running job. Returns true once the job has ended; a leased job then has no process left. */
+static bool has_ended(const struct runner *runner, struct started *started, struct guardian_end *end)
+{
+	started->lease_until = lease_of_run(runner, started);
+	if (!command_slot_turn(&started->slot, msec_min(started->lease_until, started->timeout_at), end))
+		return false;
+	command_slot_renew(&started->slot, started->lease_until); /* the timeout ends with the job */
+	return command_slot_sweep(&started->slot, spares_children(started));
+}
+
+/* An idle process needs no lease. Lifting it after every job would cost two orders to the guardian. */
+static void idle_turn(struct started *started)
+{
+	if (started->lease_until != MSEC_NEVER && started->lease_until - MEMBER_LEASE_VALID / 2 < guardian_clock())
+		command_slot_renew(&started->slot, started->lease_until = MSEC_NEVER);
+	command_slot_idle_turn(&started->slot);
 }
 
 struct runner_ended runner_reap(struct runner *runner)
@@ -247,11 +355,11 @@ struct runner_ended runner_reap(struct runner *runner)
 	struct guardian_end end;
 
 	runner->rejected = 0;
-	slot_update_clock(&runner->clock);
+	update_clock(&runner->clock);
 	for (struct started *started = runner->of; started < runner->of + runner->parallel; started++) {
 		if (started->number == 0)
-			slot_idle_turn(&started->slot);
-		while (started->number != 0 && slot_turn(&started->slot, lease_of(runner, &started->record), &end))
+			idle_turn(started);
+		while (started->number != 0 && has_ended(runner, started, &end))
 			finish(runner, started, end, &ended);
 	}
 	update_limits(runner);
@@ -313,43 +421,40 @@ static void pass_record(struct runner *runner, struct bytes rest)
 		runner_drop_job(runner);
 }
 
-/* Starts the command on runner->input. Returns as slot_start does. A record that cannot start gets its result at once. */
+/* Starts the command on runner->input. Returns as command_slot_start does. A record that cannot start gets its result at once. */
 static int start_in(struct runner *runner, struct started *place, struct runner_outcome *outcome)
 {
 	struct command_slot *slot = &place->slot;
-	struct slot_job job = {.argv = runner->argv, .input = buffer_bytes(&runner->input), .offset = outcome->sequence,
-		.is_redelivered = outcome->sequence < runner->job.provenance->record.again,
-		.timeout_at = timeout_at(runner),
-		.lease_until = lease_of(runner, outcome), .output = runner->settings->reply ? &outcome->output : NULL};
-	const char *failure = NULL;
-	char **argv = NULL;
+	struct worker_job work = {outcome->sequence, outcome->sequence < runner->job.provenance->record.again, buffer_bytes(&runner->input)};
 	int status;
 
 	if (place->number != 0) {
-		slot_append(slot, &job);
+		command_slot_append(slot, &work);
 		return 0;
 	}
-	if (job.lease_until <= guardian_clock()) {
+	place->lease_until = lease_of(runner, outcome);
+	place->timeout_at = timeout_at(runner);
+	if (place->lease_until <= guardian_clock()) {
 		outcome->result = TASK_NOT_STARTED;
 		return 0;
 	}
-	if (runner->settings->style.argument) {
-		job.argv = argv = record_argument_append(runner->argv, job.input, &failure);
-		job.input = bytes_of_text("");
-	}
-	if (!job.argv) {
-		warn("an attempt at record %llu has failed: %s", (unsigned long long)job.offset, failure);
+	if (runner->settings->style.protocol == WORKER_NONE)
+		provenance_export(runner->job.provenance, work.id);
+	status = command_slot_start(slot, &(struct slot_job){.work = work, .stop_at = msec_min(place->lease_until, place->timeout_at),
+		.may_spare = spares_children(place), .output = runner->settings->reply ? &outcome->output : NULL});
+	if (slot->refusal) {
+		warn("an attempt at record %llu has failed: %s", (unsigned long long)work.id, slot->refusal);
 		outcome->result = TASK_FAILED;
-		outcome->status = EXIT_DATA;
+		describe_failure(outcome, command_slot_failure(slot, EXIT_DATA), 1);
 		runner->rejected++;
 		note_failure(runner, runner->started + 1);
-		return 0;
 	}
-	if (!slot->persistent)
-		provenance_export(runner->job.provenance, job.offset);
-	status = slot_start(slot, runner->runtime, &job);
-	memory_free(argv);
 	return status;
+}
+
+static struct runner_outcome outcome_of(link_id link, uint64_t offset, enum task_outcome result)
+{
+	return (struct runner_outcome){.link = link, .sequence = offset, .result = result, .failed.failure = WORK_FAILURE(0), .output = -1};
 }
 
 /* Starts the command for the next record of the job. Returns as runner_start does. */
@@ -357,7 +462,7 @@ static int start_next(struct runner *runner, struct started *place)
 {
 	struct runner_job *job = &runner->job;
 	const struct record_origin *batch = &job->provenance->record;
-	struct runner_outcome outcome = {.link = job->link, .result = TASK_DONE, .output = -1};
+	struct runner_outcome outcome = outcome_of(job->link, 0, TASK_DONE);
 	struct bytes rest = job->records, record;
 	bool has_record = records_next(&rest, &record);
 	int status = 0;
@@ -368,8 +473,8 @@ static int start_next(struct runner *runner, struct started *place)
 	outcome.sequence = batch->sequence + runner->at;
 	if (!frame(runner, record, outcome.sequence)) {
 		outcome.result = TASK_FAILED;
-		outcome.status = EXIT_DATA;
-		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof outcome) = outcome;
+		outcome.failed.failure.status = EXIT_DATA;
+		put_outcome(runner, &outcome);
 		pass_record(runner, rest);
 		return EXIT_DATA;
 	}
@@ -387,7 +492,7 @@ static int start_next(struct runner *runner, struct started *place)
 		runner->running++;
 		runner->room--;
 	} else {
-		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof outcome) = outcome;
+		put_outcome(runner, &outcome);
 	}
 	runtime_again(runner->runtime);
 	acks_add(runner->receipts, runtime_now(runner->runtime),
@@ -396,11 +501,130 @@ static int start_next(struct runner *runner, struct started *place)
 	return 0;
 }
 
+/* ---- batches, which only a group member runs. The offsets of its job are consecutive ---- */
+
+static void queue_next(struct runner *runner)
+{
+	const struct consume_settings *settings = runner->settings;
+	const struct runner_job *job = &runner->job;
+	struct record_origin origin = job->provenance->record;
+	struct batched batched = {.link = job->link, .offset = origin.sequence + runner->at, .arrived_at = guardian_clock()};
+	struct bytes rest = job->records, record;
+	bool has_record = records_next(&rest, &record), has_key = settings->mode.order == ORDER_BY_KEY;
+
+	ASSERT(has_record);
+	origin.sequence = batched.offset;
+	buffer_clear(&runner->input);
+	batched.refusal = command_style_frame_batched(&settings->style, settings->common.framing, record, &origin, &runner->input);
+	batched.framed = blob_copy(buffer_bytes(&runner->input));
+	batched.is_redelivered = batched.offset < origin.again;
+	batched.rule = (struct batch_record){.limit = batched.refusal ? 1 : job->batch_limit, .size = record.size,
+		.has_key = has_key, .key = has_key ? group_mode_key(&settings->mode, record) : 0};
+	batch_queue_put(&runner->queued, &batched);
+	runner->room--;
+	pass_record(runner, rest);
+}
+
+/* Moves the record into the slot. After the loss of a link, the producer may have given it to another member. */
+static bool join_run(struct runner *runner, struct started *place, const struct batched *batched)
+{
+	struct runner_outcome outcome = outcome_of(batched->link, batched->offset, TASK_NOT_STARTED);
+
+	if (!node_is_assigned(runtime_node(runner->runtime), batched->link, batched->offset) || lease_of(runner, &outcome) <= guardian_clock()) {
+		put_outcome(runner, &outcome);
+		return false;
+	}
+	runner->started++;
+	runner->running++;
+	if (place->number != 0) {
+		*(struct pipelined *)queue_put(&place->behind, sizeof(struct pipelined)) = (struct pipelined){runner->started, outcome};
+	} else {
+		place->number = runner->started;
+		place->record = outcome;
+	}
+	buffer_append(&runner->input, blob_bytes(batched->framed));
+	return true;
+}
+
+/* Returns as runner_start does. */
+static int start_run(struct runner *runner, struct started *place, bool has_redelivery)
+{
+	int status;
+
+	place->lease_until = lease_of_run(runner, place);
+	provenance_export_batch(has_redelivery);
+	status = command_slot_start(&place->slot, &(struct slot_job){.work.data = buffer_bytes(&runner->input),
+		.stop_at = msec_min(place->lease_until, place->timeout_at), .may_spare = spares_children(place)});
+	if (status != 0)
+		finish(runner, place, (struct guardian_end){.status = status, .was_not_started = true}, &(struct runner_ended){0});
+	return status;
+}
+
+static int start_batch(struct runner *runner, struct started *place)
+{
+	struct queue records = {0};
+	struct batched batched = {.refusal = NULL};
+	bool has_redelivery = false;
+
+	buffer_clear(&runner->input);
+	batch_queue_take(&runner->queued, &records);
+	while (queue_take(&records, &batched, sizeof batched)) {
+		has_redelivery |= join_run(runner, place, &batched) && batched.is_redelivered;
+		blob_drop(batched.framed);
+	}
+	queue_fini(&records);
+	runtime_again(runner->runtime);
+	if (place->number == 0)
+		return 0;
+	place->timeout_at = timeout_at(runner);
+	if (!batched.refusal)
+		return start_run(runner, place, has_redelivery);
+	command_slot_refuse(&place->slot, batched.refusal);
+	return 0;
+}
+
+int runner_start_batches(struct runner *runner, bool is_last)
+{
+	struct batch_options options = runner->settings->style.batch;
+	struct started *place;
+	int status = 0;
+
+	options.wait = is_last ? 0 : options.wait;
+	while (status == 0 && batch_queue_start_at(&runner->queued, &options) <= guardian_clock() && (place = idle_place(runner)) != NULL)
+		status = start_batch(runner, place);
+	return status;
+}
+
+bool runner_has_queued(const struct runner *runner)
+{
+	return batch_queue_count(&runner->queued) > 0;
+}
+
+uint64_t runner_return_queued(struct runner *runner)
+{
+	uint64_t count = batch_queue_count(&runner->queued);
+	struct queue records = {0};
+	struct batched batched;
+
+	while (runner_has_queued(runner))
+		batch_queue_take(&runner->queued, &records);
+	while (queue_take(&records, &batched, sizeof batched)) {
+		struct runner_outcome outcome = outcome_of(batched.link, batched.offset, TASK_NOT_STARTED);
+
+		put_outcome(runner, &outcome);
+		blob_drop(batched.framed);
+	}
+	queue_fini(&records);
+	return count;
+}
+
 int runner_start(struct runner *runner)
 {
 	struct started *place;
 	int status = 0;
 
+	while (runs_batches(runner) && runner_has_job(runner))
+		queue_next(runner);
 	while (status == 0 && runner->rejected == 0 && runner_has_job(runner) && (place = free_place(runner)) != NULL)
 		status = start_next(runner, place);
 	return status;
@@ -431,6 +655,6 @@ void runner_interrupt(struct runner *runner, int signal_number)
 	runner->is_stopping = true;
 	for (size_t i = 0; i < runner->parallel; i++)
 		if (runner->of[i].number != 0)
-			slot_signal(&runner->of[i].slot, signal_number);
+			command_slot_signal(&runner->of[i].slot, signal_number);
 	runtime_again(runner->runtime);
 }

@@ -1,5 +1,5 @@
 /*
- * runner.h - runs a command for every record, with the record on its stdin; several may run at a time.
+ * runner.h - runs a command for every record or --batch of records, with them on its stdin; several may run at a time.
  */
 #ifndef CONSUME_RUNNER_H
 #define CONSUME_RUNNER_H
@@ -29,14 +29,16 @@ struct runner_job {
 	struct blob *message;        /* taken */
 	struct bytes records;        /* inside message */
 	uint64_t most;               /* how many of them are run; not 0 */
+	uint64_t batch_limit;        /* with --batch: as in struct batch_record */
 };
 
 /* A command has ended. */
 struct runner_outcome {
 	link_id link;                /* its record: */
 	uint64_t sequence;
-	int status;
 	enum task_outcome result;    /* TASK_INTERRUPTED: by a signal, or by the end of its lease */
+	struct member_failure failed;   /* with TASK_FAILED */
+	struct blob *error;          /* holds the text in `failed`, for the reader to drop; may be NULL */
 	int output;                  /* what it printed: a file, for the reader to close; -1: that went to stdout */
 };
 bool runner_next_outcome(struct runner *runner, struct runner_outcome *outcome);   /* false: there is none */
@@ -57,8 +59,15 @@ struct runner_ended runner_reap(struct runner *runner);
  * record, it returns the exit status for the program. In the first case the record stays in the job; in the second, it has failed.
  */
 int runner_start(struct runner *runner);
+/*
+ * With --batch, runner_start only queues the records. This function starts the batches that are due, and returns as runner_start
+ * does. is_last: no further records will arrive.
+ */
+int runner_start_batches(struct runner *runner, bool is_last);
+bool runner_has_queued(const struct runner *runner);
+uint64_t runner_return_queued(struct runner *runner);   /* gives them the result TASK_NOT_STARTED, and returns their number */
 uint64_t runner_unfinished(const struct runner *runner);   /* commands from the oldest that runs, was interrupted or has failed on */
-bool runner_is_idle(const struct runner *runner);   /* no job, and nothing runs */
+bool runner_is_idle(const struct runner *runner);   /* no job, and nothing runs or is queued */
 
 /* The records of a job whose commands were not started. Their offsets are consecutive for a group member. */
 struct runner_rest {

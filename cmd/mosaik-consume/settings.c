@@ -8,6 +8,7 @@
 
 #include "core/base/minmax.h"
 #include "cmd/shared/lease/persistent_command.h"
+#include "cmd/shared/options/setting_text.h"
 #include "io/locate/tunnel.h"
 #include "io/os/host.h"
 
@@ -26,6 +27,10 @@ static const struct option_row rows[] = {
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "with --as: keep order by FIELD"},
 	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "with --as: run all records in order"},
 	{0, "attempts", OPTION_POSITIVE_OR_INF, FIELD(attempts, uint64_t), "N", NULL, "with --as: try a record up to N times, or inf"},
+	{0, "backoff", OPTION_TEXT, FIELD(backoff, const char *), "RANGE", NULL, "with --as: set the retry delays, as in 30s..1h"},
+	{0, "reject-on", OPTION_TEXT, FIELD(style.reject_on, const char *), "LIST", NULL, "with --as: fail a record at once on these statuses"},
+	{0, "batch", OPTION_POSITIVE, FIELD(style.batch.size, uint64_t), "N", NULL, "with --as: pass up to N records to one COMMAND"},
+	{0, "batch-wait", OPTION_DURATION, FIELD(style.batch.wait, msec), "DUR", NULL, "wait up to DUR for a batch to fill"},
 	{0, "job-timeout", OPTION_DURATION, FIELD(job_timeout, msec), "DUR", NULL, "stop COMMAND after DUR, as a failed attempt"},
 	{0, "drain", OPTION_DURATION, FIELD(drain, msec), "DUR", NULL, "after a signal, let commands run for DUR"},
 	{0, "persistent", OPTION_VARIANT_1, FIELD(style.protocol, enum worker_protocol), NULL, NULL,
@@ -108,6 +113,20 @@ static void check_command(const struct consume_settings *settings)
 		usage_error("-P must be at most %d with --persistent or --order-by", PERSISTENT_COMMANDS_MAX);
 }
 
+static void check_work(const struct consume_settings *settings)
+{
+	const char *option = settings->style.batch.size > 0 ? "--batch" : settings->style.reject_on ? "--reject-on" : NULL;
+
+	if (settings->backoff && !settings->as)
+		usage_error("--backoff belongs to a consumer group, so it needs --as NAME");
+	if (option && (!settings->as || settings->common.behind == 0))
+		usage_error("%s needs --as NAME and a command after '--'", option);
+	if (settings->style.batch.size > 0 && settings->ordered)
+		usage_error("--ordered runs one record at a time, so it cannot be used with --batch; --order-by can");
+	if (settings->style.batch.size > 0 && settings->reply)
+		usage_error("--reply needs the output for each record, so it cannot be used with --batch");
+}
+
 static void check_prefetch(const struct consume_settings *settings)
 {
 	if (settings->prefetch == 0)
@@ -144,6 +163,7 @@ static void check(const void *of)
 		usage_error("-P needs a command after '--'");
 	check_mode(settings);
 	check_command(settings);
+	check_work(settings);
 	check_prefetch(settings);
 }
 
@@ -212,6 +232,7 @@ static void read_cursor(struct consume_settings *settings)
 void settings_read(struct consume_settings *settings)
 {
 	const char *variable = getenv("MOSAIK_FRAMING"), *size = getenv("MOSAIK_MAX_RECORD");
+	char problem[SETTING_PROBLEM_SIZE];
 
 	settings->skips_oversized = (size && *size) || options_was_typed(&command, &settings->common, "max-record");
 	if (settings->style.protocol == WORKER_JSON)
@@ -226,8 +247,10 @@ void settings_read(struct consume_settings *settings)
 		settings->peek = true;
 	}
 	settings->mode = group_options_order(settings->ordered, settings->order_by);
-	/* The largest limit serves as inf. With the backoff, it lasts for 8,000 years. */
 	settings->mode.retry.attempts = settings->attempts;
+	if (settings->backoff && !setting_text_parse_backoff(settings->backoff, &settings->mode.retry.backoff, problem))
+		usage_error("%s", problem);
+	command_style_settle(&settings->style, settings->common.framing, settings->parallel);
 	settings->wall = host_wall();
 	if (settings->from_text && settings->from_text[0] != '@' && strchr(settings->from_text, '@'))
 		read_cursor(settings);
@@ -267,7 +290,7 @@ uint64_t settings_room(const struct consume_settings *settings, uint64_t most)
 
 uint64_t settings_command_room(const struct consume_settings *settings)
 {
-	return settings_room(settings, settings->parallel + settings->prefetch);
+	return settings_room(settings, settings->parallel * command_style_records(&settings->style) + settings->prefetch);
 }
 
 struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command)
@@ -285,6 +308,8 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	options.room_max = has_command ? 0 : settings_room(settings, GROUP_MEMBER_RECORDS_MAX);
 	options.answers = settings->reply;
 	options.mode = settings->mode;
+	options.batch = settings->style.batch.size;
+	options.rejects = settings->style.reject_on != NULL;
 	options.rejoins = !settings->end;
 	if (settings->as && !settings->common.no_names && card_is_name(bytes_of_text(settings->as)))
 		options.label = settings->as;

@@ -4,17 +4,11 @@
 #ifndef CONSUME_SETTINGS_H
 #define CONSUME_SETTINGS_H
 
-#include "cmd/shared/lease/worker_protocol.h"
+#include "cmd/shared/lease/command_style.h"
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/options/stream_offset.h"
 #include "node/node.h"
 #include "node/cursor_check.h"
-
-/* The options that choose how the command gets its records. */
-struct command_style {
-	enum worker_protocol protocol; /* --persistent or --persistent-json; for the latter, settings_read sets the framing */
-	bool argument;                 /* --arg */
-};
 
 struct consume_settings {
 	struct common common;
@@ -52,10 +46,11 @@ struct consume_settings {
 	bool ordered;
 	const char *order_by;
 	uint64_t attempts;             /* 0: not given; UINT64_MAX: inf */
-	struct group_mode mode;        /* from those three */
+	const char *backoff;           /* NULL: not given */
+	struct group_mode mode;        /* from those four */
 	msec job_timeout;              /* 0: none */
 	msec drain;                    /* from the first signal until the commands are stopped */
-	struct command_style style;
+	struct command_style style;    /* for --persistent-json, settings_read sets the framing */
 };
 
 extern const struct consume_settings settings_defaults;

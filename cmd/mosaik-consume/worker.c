@@ -58,28 +58,34 @@ static bool send_reply(struct node *node, const struct runner_outcome *outcome)
 	return is_whole;
 }
 
+static void report_result(struct worker *worker, struct node *node, const struct runner_outcome *outcome)
+{
+	const struct member_failure *failed = &outcome->failed;
+
+	if (outcome->result == TASK_DONE)
+		breaker_succeed(&worker->breaker);
+	else if (outcome->result != TASK_FAILED)
+		number_table_put(&worker->refused, outcome->link, worker);
+	else if (failed->scope != FAILED_BATCH_REST && !failed->failure.is_rejected &&
+		breaker_fail(&worker->breaker, 0, outcome->sequence))
+		warn("%d different records failed in a row: this worker slows down until one succeeds", BREAKER_JOBS);
+	if (outcome->result == TASK_FAILED)
+		node_fail(node, outcome->link, outcome->sequence, failed);
+	else
+		node_done(node, outcome->link, outcome->sequence, outcome->result);
+}
+
 void worker_report(struct worker *worker, struct node *node, struct runner *runner)
 {
 	struct runner_outcome outcome;
 
 	while (runner_next_outcome(runner, &outcome)) {
-		enum task_outcome result = outcome.result;
-
-		if (result == TASK_DONE && worker->answers && !send_reply(node, &outcome))
-			result = TASK_FAILED;
+		if (outcome.result == TASK_DONE && worker->answers && !send_reply(node, &outcome))
+			outcome.result = TASK_FAILED;
 		if (outcome.output >= 0)
 			close(outcome.output);
-		if (!worker->is_on)
-			continue;
-		if (result == TASK_DONE)
-			breaker_succeed(&worker->breaker);
-		else if (result != TASK_FAILED)
-			number_table_put(&worker->refused, outcome.link, worker);
-		else if (breaker_fail(&worker->breaker, 0, outcome.sequence))
-			warn("%d different records failed in a row: this worker slows down until one succeeds", BREAKER_JOBS);
-		if (result == TASK_FAILED)
-			worker_fail(node, outcome.link, outcome.sequence, outcome.status);
-		else
-			node_done(node, outcome.link, outcome.sequence, result);
+		if (worker->is_on)
+			report_result(worker, node, &outcome);
+		blob_drop(outcome.error);
 	}
 }

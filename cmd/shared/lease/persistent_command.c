@@ -55,6 +55,7 @@ struct persistent_command {
 	msec lease_until, warn_at;
 	struct guardian_end end;
 	char failure[SHOWN_MAX + 160];
+	struct worker_failure reply;
 };
 
 static bool may_warn = true;   /* until any process has replied, or the warning was printed */
@@ -128,20 +129,28 @@ static void retire(struct persistent_command *self, msec within)
 	lease_supervisor_renew(&self->process, msec_min(self->process.lease_until, self->retire_at));
 }
 
+static void forget_reply(struct persistent_command *self)
+{
+	self->reply = (struct worker_failure){.error_size = 0};
+}
+
 static void on_reply(struct persistent_command *self, struct bytes line)
 {
 	uint64_t id = job_at(self, 0)->id;
-	enum worker_reply reply = line.size > REPLY_MAX ? WORKER_REPLY_WRONG : worker_protocol_parse(self->protocol, line, id);
+	enum worker_reply reply = line.size > REPLY_MAX ? WORKER_REPLY_WRONG
+							: worker_protocol_parse(self->protocol, line, id, &self->reply);
 	char shown[SHOWN_MAX + 1] = "", expected[WORKER_EXAMPLE_SIZE];
 
 	may_warn = false;
 	self->has_replied = true;
 	self->stage = STAGE_DECIDED;
 	self->end = (struct guardian_end){.lease_was_over = guardian_clock() >= self->lease_until};
-	if (reply == WORKER_REPLY_WRONG || self->end.lease_was_over)
+	if (reply == WORKER_REPLY_WRONG || self->end.lease_was_over) {
+		forget_reply(self);
 		retire(self, 0);
-	else if (self->sent > 1)
+	} else if (self->sent > 1) {
 		self->stage = STAGE_ANSWERED;
+	}
 	if (reply == WORKER_REPLY_OK)
 		return;
 	for (size_t i = 0; i < line.size && i < SHOWN_MAX; i++)
@@ -255,6 +264,7 @@ static void on_exit_without_reply(struct persistent_command *self)
 	}
 	self->stage = STAGE_DECIDED;
 	self->end = self->process.end;
+	forget_reply(self);
 	if (self->end.lease_was_over && self->retire_at <= msec_min(guardian_clock(), self->lease_until)) {
 		self->end = (struct guardian_end){.status = EXIT_PROTOCOL};
 		snprintf(self->failure, sizeof self->failure, "the command closed its stdin or stdout without a reply");
@@ -389,6 +399,11 @@ bool persistent_command_turn(struct persistent_command *self, struct guardian_en
 const char *persistent_command_failure(const struct persistent_command *self)
 {
 	return self->failure;
+}
+
+const struct worker_failure *persistent_command_reply(const struct persistent_command *self)
+{
+	return &self->reply;
 }
 
 msec persistent_command_deadline(const struct persistent_command *self)

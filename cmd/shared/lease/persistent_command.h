@@ -45,6 +45,8 @@ void persistent_command_signal(struct persistent_command *self, int signal_numbe
 bool persistent_command_turn(struct persistent_command *self, struct guardian_end *end);
 /* Why the last job has failed, for the caller's message: "the command replied 'err 7 no space'". Valid until the next call. */
 const char *persistent_command_failure(const struct persistent_command *self);
+/* The optional parts of its reply, with the same lifetime. A reply after the end of the lease has none. */
+const struct worker_failure *persistent_command_reply(const struct persistent_command *self);
 /* When the next turn is due without an event; it warns about a late first reply. */
 msec persistent_command_deadline(const struct persistent_command *self);
 

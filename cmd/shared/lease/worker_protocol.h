@@ -4,14 +4,14 @@
  *                 WORKER_TEXT                         WORKER_JSON
  *      request    job TAB ID TAB AGAIN TAB DATA       {"id":"ID","again":false,MEMBERS}
  *      success    ok TAB ID [TAB TEXT]                {"id":"ID","ok":true}
- *      failure    err TAB ID [TAB TEXT]               {"id":"ID","ok":false}
+ *      failure    err TAB ID [TAB TEXT]               {"id":"ID","ok":false[,"error":TEXT][,"reject":true][,"delay":SECONDS]}
  *
  * DATA is escaped as in host/coprocess.h. The JSON id is a string, because some libraries round numbers of 16 digits.
  */
 #ifndef CMD_WORKER_PROTOCOL_H
 #define CMD_WORKER_PROTOCOL_H
 
-#include "core/base/bytes.h"
+#include "core/work/retry_policy.h"
 
 #define WORKER_ID_SIZE (sizeof "18446744073709551615")
 #define WORKER_EXAMPLE_SIZE (WORKER_ID_SIZE + 32)
@@ -26,13 +26,26 @@ struct worker_job {
 	struct bytes data; /* borrowed. WORKER_JSON: a compact object with the MEMBERS, at least one */
 };
 
+/* The optional parts of a reply that reports a failure. Zeroed, it has none. */
+struct worker_failure {
+	bool is_rejected;
+	bool has_delay;
+	msec delay;
+	size_t error_size;
+	uint8_t error[WORK_ERROR_MAX];
+};
+
+struct work_failure worker_failure_of(const struct worker_failure *reply, int status); /* it borrows from `reply` */
+
 /* Replaces the content of `out` with the request and its LF. */
 void worker_protocol_request(enum worker_protocol protocol, const struct worker_job *job, struct buffer *out);
 /*
  * line: without its LF; a final CR is ignored. In text, a space may replace each TAB. JSON may have a byte-order mark,
- * other members, and a number for the id.
+ * other members, and a number for the id. A member that is null counts as absent, and an error that is no string is kept as
+ * JSON. *failure is zeroed unless the result is WORKER_REPLY_FAILED.
  */
-enum worker_reply worker_protocol_parse(enum worker_protocol protocol, struct bytes line, uint64_t id);
+enum worker_reply worker_protocol_parse(enum worker_protocol protocol, struct bytes line, uint64_t id,
+	struct worker_failure *failure);
 /* Writes the reply for a success, for use in messages. */
 void worker_protocol_example(enum worker_protocol protocol, uint64_t id, char out[WORKER_EXAMPLE_SIZE]);
 

@@ -2,23 +2,28 @@
  * job_pool.c - see job_pool.h.
  *
  * An empty claim is a log entry too. So the pool sends one claim at a time, and after an empty one it waits for a change.
+ * For batches it sends a burst of claims, which doubles while they all find a job.
  */
-#include "stores/jobs/job_pool.h"
+#include "stores/jobs/job_pool_internal.h"
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "stores/collections/change.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_workers.h"
 
 #define START_PAUSE 1000   /* msec without a claim after a command could not be started */
 #define YIELD_PAUSE 500    /* the same after a claim has yielded */
+/* A replica drops a client that has 16 MiB of unread answers. These limits keep them at half of that. */
+#define CLAIMS_MAX 128
+#define FETCHES_MAX 8
 
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options)
 {
 	ASSERT(options->slots > 0);
 	*pool = (struct job_pool){.options = *options, .may_have_jobs = true};
-	pool->aborted_at = pool->give_up_at = pool->idle_at = pool->unused_at = MSEC_NEVER;
+	pool->aborted_at = pool->batch_at = pool->give_up_at = pool->idle_at = pool->unused_at = MSEC_NEVER;
 	pool->slot = memory_new(options->slots * sizeof *pool->slot);
 }
 
@@ -32,8 +37,7 @@ void job_pool_fini(struct job_pool *pool)
 	memory_free(pool->slot);
 }
 
-/* Counts the slots in the states from `first` to `last`. */
-static size_t count_slots(const struct job_pool *pool, enum job_state first, enum job_state last)
+size_t job_pool_count(const struct job_pool *pool, enum job_state first, enum job_state last)
 {
 	size_t count = 0;
 
@@ -59,25 +63,56 @@ static void conclude(struct job_slot *slot, enum job_verdict verdict, enum job_s
 
 /* ---- requests ---- */
 
+/* A steady trickle of jobs must not delay a batch that only awaits its first renewals. */
 static bool blocks_claims(const struct job_pool *pool, const struct job_slot *slot)
 {
+	if (pool->options.batch.size > 0 && pool->window == 0 && slot->state == JOB_WAITING && slot->timing.needs_renewal)
+		return true;
 	return slot->state == JOB_CLAIMING || slot->state == JOB_FETCHING || (slot->state != JOB_FREE && slot->is_suspect) ||
 		(slot->state == JOB_WAITING && breaker_is_open(&pool->breaker));
+}
+
+uint64_t job_pool_claims_left(const struct job_pool *pool)
+{
+	uint64_t most = pool->options.jobs_max;
+
+	return most > 0 ? u64_less(most, pool->started + job_pool_count(pool, JOB_WAITING, JOB_WAITING)) : UINT64_MAX;
 }
 
 /* Returns when a free slot may claim. At the end of the idle time, a claim confirms that the queue is empty. */
 static msec next_claim_at(const struct job_pool *pool)
 {
-	uint64_t most = pool->options.jobs_max;
+	size_t waiting = 0; /* bytes */
 
 	if (pool->phase != JOB_POOL_WORKING || (!pool->may_have_jobs && pool->idle_at == MSEC_NEVER))
 		return MSEC_NEVER;
-	for (size_t i = 0; i < pool->options.slots; i++)
+	for (size_t i = 0; i < pool->options.slots; i++) {
 		if (blocks_claims(pool, &pool->slot[i]))
 			return MSEC_NEVER;
-	if (most > 0 && pool->started + count_slots(pool, JOB_WAITING, JOB_WAITING) >= most)
+		waiting += pool->slot[i].state == JOB_WAITING ? pool->slot[i].part[PART_VALUE].size : 0;
+	}
+	if (waiting >= BATCH_BYTES_MAX || job_pool_claims_left(pool) == 0)
 		return MSEC_NEVER;
 	return msec_max(pool->claim_at, pool->may_have_jobs ? breaker_resume_at(&pool->breaker, false) : pool->idle_at);
+}
+
+/* Returns how many claims are due now. */
+static size_t burst_of(const struct job_pool *pool, msec now)
+{
+	if (now < next_claim_at(pool))
+		return 0;
+	if (pool->window <= 1 || breaker_is_open(&pool->breaker))
+		return 1;
+	return u64_min(u64_min(pool->window, job_pool_count(pool, JOB_FREE, JOB_FREE)), job_pool_claims_left(pool));
+}
+
+static bool may_fetch(const struct job_pool *pool)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < pool->options.slots; i++)
+		count += pool->slot[i].state == JOB_FETCHING && pool->slot[i].ticket != 0;
+	return count < FETCHES_MAX;
 }
 
 static enum worker_yield yield_of(const struct job_pool *pool, msec now)
@@ -94,11 +129,11 @@ static void start_timers(struct job_pool *pool, msec now)
 		if (breaker_is_open(&pool->breaker))   /* the queue cannot see idle workers, so they get a head start */
 			pool->claim_at = msec_max(pool->claim_at, now + YIELD_PAUSE);
 	}
-	if (pool->options.idle == 0 || count_slots(pool, JOB_WAITING, JOB_RETURNING) > 0)
+	if (pool->options.idle == 0 || job_pool_count(pool, JOB_WAITING, JOB_RETURNING) > 0)
 		pool->idle_at = MSEC_NEVER;
 	else if (pool->idle_at == MSEC_NEVER)
 		pool->idle_at = msec_after(now, pool->options.idle);
-	if (pool->options.idle > 0 && pool->unused_at == MSEC_NEVER && count_slots(pool, JOB_RUNNING, JOB_RUNNING) == 0)
+	if (pool->options.idle > 0 && pool->unused_at == MSEC_NEVER && job_pool_count(pool, JOB_RUNNING, JOB_RUNNING) == 0)
 		pool->unused_at = msec_after(now, pool->options.idle);
 }
 
@@ -110,6 +145,7 @@ static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, 
 	pqueue_tag_holder(&take.holder, yield_of(pool, now));
 	enter(slot, JOB_CLAIMING);
 	slot->holder = take.holder;
+	slot->claim = pool->claims;
 	slot->version = 0;
 	lease_client_init(&slot->timing, true, now);
 	pool->may_have_jobs = false;
@@ -142,11 +178,15 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 		return JOB_REQUEST_NONE;
 	switch (slot->state) {
 	case JOB_FREE:
-		if (now < next_claim_at(pool))
+		pool->burst = pool->burst > 0 ? pool->burst : burst_of(pool, now);
+		if (pool->burst == 0)
 			break;
+		pool->burst--;
 		begin_claim(pool, now, slot, out);
 		return JOB_REQUEST_COMMAND;
 	case JOB_FETCHING:
+		if (!may_fetch(pool))
+			break;
 		lease_get_claimed(out, &slot->holder);
 		return JOB_REQUEST_QUERY;
 	case JOB_WAITING:
@@ -174,6 +214,7 @@ static void on_no_effect(struct job_pool *pool, msec now, struct job_slot *slot)
 	if (slot->state == JOB_CLAIMING) {
 		enter(slot, JOB_FREE);
 		pool->may_have_jobs = true;
+		pool->window = pool->burst = 0;
 		pool->claim_at = now + LEASE_CLIENT_RETRY;
 	} else if (slot->state == JOB_WAITING || slot->state == JOB_RUNNING) {
 		lease_client_unsent(&slot->timing, now);
@@ -236,9 +277,34 @@ static bool store_job(const struct job_pool *pool, struct job_slot *slot, const 
 	return true;
 }
 
+/* A suspect must be the only job of its pool, so the pool keeps only the first one of a burst. */
+static void admit(struct job_pool *pool, msec now, struct job_slot *slot)
+{
+	for (size_t i = 0; slot->is_suspect && i < pool->options.slots; i++) {
+		if (pool->slot[i].state == JOB_WAITING && pool->slot[i].is_suspect) {
+			conclude(slot, JOB_UNDONE, JOB_RETURNING);
+			return;
+		}
+	}
+	enter(slot, JOB_WAITING);
+	slot->claimed_at = now;
+	slot->batch_limit = job_pool_batch_limit(pool, slot);
+}
+
+/* slot: the claim that has just been resolved. */
+static void update_window(struct job_pool *pool, const struct job_slot *slot, bool was_fetched)
+{
+	if (slot->state == JOB_WAITING && !slot->is_suspect)
+		pool->window = u64_min(was_fetched ? 1 : pool->window + 1, u64_min(pool->options.batch.size, CLAIMS_MAX));
+	else if (slot->state != JOB_FETCHING)
+		pool->window = 0;
+}
+
 /* Handles the answer in CLAIMING or FETCHING. */
 static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
 {
+	bool was_fetched = slot->state == JOB_FETCHING;
+
 	pool->may_have_jobs |= result->outcome != OUTCOME_NOTHING;
 	if (result->outcome == OUTCOME_NOTHING) {
 		if (now >= pool->idle_at && !pool->may_have_jobs && pool->phase == JOB_POOL_WORKING)
@@ -259,8 +325,9 @@ static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const
 		conclude(slot, JOB_UNDONE, JOB_RETURNING);
 		fail(pool, ERROR_OLDER_MEMBER);
 	} else {
-		enter(slot, JOB_WAITING);
+		admit(pool, now, slot);
 	}
+	update_window(pool, slot, was_fetched);
 }
 
 static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
@@ -312,9 +379,9 @@ void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer
 void job_pool_on_failover(struct job_pool *pool, msec now, uint64_t resent)
 {
 	pool->may_have_jobs = true;
-	for (size_t i = 0; i < pool->options.slots; i++)
-		if (pool->slot[i].ticket != 0 && pool->slot[i].ticket != resent)
-			on_unknown(pool, now, &pool->slot[i]);
+	for (struct job_slot *slot = pool->slot; slot < pool->slot + pool->options.slots; slot++)
+		if (slot->ticket != 0 && (slot->ticket > resent || slot->state != JOB_CLAIMING))
+			on_unknown(pool, now, slot);
 }
 
 void job_pool_on_change(struct job_pool *pool, struct bytes change)
@@ -339,25 +406,39 @@ static bool has_running_twin(const struct job_pool *pool, const struct job_slot 
 	return false;
 }
 
-bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
+bool job_pool_may_run(const struct job_pool *pool, msec now, const struct job_slot *slot, msec slack)
 {
 	if (slot->state != JOB_WAITING || pool->phase != JOB_POOL_WORKING || slot->timing.is_lost ||
-		!lease_client_may_begin(&slot->timing, now) || has_running_twin(pool, slot))
+		!lease_client_may_begin(&slot->timing, now - slack) || has_running_twin(pool, slot))
 		return false;
-	if (slot->is_suspect && count_slots(pool, JOB_CLAIMING, JOB_RETURNING) > 1)
-		return false;
+	return !slot->is_suspect || job_pool_count(pool, JOB_CLAIMING, JOB_RETURNING) == 1;
+}
+
+void job_pool_run(struct job_pool *pool, msec now, struct job_slot *slot)
+{
 	pool->breaker.failed_at = now;   /* the next pause starts now, so that a long job does not block the other slots */
 	pool->idle_at = pool->unused_at = MSEC_NEVER;
 	slot->state = JOB_RUNNING;
 	slot->timeout_at = pool->options.timeout > 0 ? msec_after(now, pool->options.timeout) : MSEC_NEVER;
 	if (++pool->started == pool->options.jobs_max)
 		job_pool_drain(pool);
+}
+
+bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
+{
+	if (!job_pool_may_run(pool, now, slot, 0))
+		return false;
+	job_pool_run(pool, now, slot);
 	return true;
 }
 
 msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot)
 {
-	return msec_min(lease_client_stop_at(&slot->timing), msec_min(pool->aborted_at, slot->timeout_at));
+	msec at = msec_min(pool->aborted_at, slot->timeout_at);
+
+	for (; slot != NULL; slot = slot->next)
+		at = msec_min(at, lease_client_stop_at(&slot->timing));
+	return at;
 }
 
 bool job_pool_has_timed_out(const struct job_pool *pool, msec now, const struct job_slot *slot)
@@ -385,11 +466,11 @@ void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, en
 	const struct work_failure *failure)
 {
 	bool counts = how == JOB_EXIT_TIMEOUT || (how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING);
+	const struct work_failure cause = how == JOB_EXIT_FAILURE ? *failure : WORK_FAILURE(JOB_TIMEOUT_STATUS);
+	const struct work_failure of_each = batch_failure(cause, job_batch_count(slot));
 
 	ASSERT(slot->state == JOB_RUNNING);
-	if (counts)
-		store_failure(slot, how == JOB_EXIT_TIMEOUT ? &WORK_FAILURE(JOB_TIMEOUT_STATUS) : failure);
-	if (counts && !slot->failure.is_rejected)   /* a worker that rejects a job is healthy */
+	if (counts && !cause.is_rejected)   /* a worker that rejects a job is healthy */
 		note_failure(pool, now, slot);
 	else if (how == JOB_EXIT_SUCCESS)
 		breaker_succeed(&pool->breaker);
@@ -397,16 +478,25 @@ void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, en
 		pool->claim_at = now + START_PAUSE;
 	if (how == JOB_EXIT_NO_READER)
 		job_pool_drain(pool);
-	if (how == JOB_EXIT_SUCCESS)
-		enter(slot, JOB_ACKNOWLEDGING);
-	else
-		conclude(slot, counts ? JOB_FAILED : JOB_UNDONE, JOB_SWEEPING);
+	for (; slot != NULL; slot = slot->next) {
+		if (counts)
+			store_failure(slot, &of_each);
+		if (how == JOB_EXIT_SUCCESS)
+			enter(slot, JOB_ACKNOWLEDGING);
+		else
+			conclude(slot, counts ? JOB_FAILED : JOB_UNDONE, JOB_SWEEPING);
+	}
 }
 
 void job_pool_on_swept(struct job_slot *slot)
 {
-	ASSERT(slot->state == JOB_SWEEPING);
-	enter(slot, slot->verdict == JOB_DONE ? JOB_FREE : JOB_RETURNING);
+	for (struct job_slot *next; slot != NULL; slot = next) {
+		ASSERT(slot->state == JOB_SWEEPING);
+		next = slot->next;
+		slot->next = NULL;
+		slot->is_follower = false;
+		enter(slot, slot->verdict == JOB_DONE ? JOB_FREE : JOB_RETURNING);
+	}
 }
 
 bool job_is_repeat(const struct job_slot *slot)
@@ -451,14 +541,24 @@ bool job_pool_on_outage(struct job_pool *pool, msec now)
 
 bool job_pool_is_at_rest(const struct job_pool *pool)
 {
-	return count_slots(pool, JOB_FREE, JOB_FREE) == pool->options.slots;
+	return job_pool_count(pool, JOB_FREE, JOB_FREE) == pool->options.slots;
+}
+
+static bool has_processes(const struct job_pool *pool)
+{
+	bool is_done;
+
+	for (size_t i = 0; i < pool->options.slots; i++)
+		if (pool->slot[i].state == JOB_RUNNING || job_batch_is_sweeping(&pool->slot[i], &is_done))
+			return true;
+	return false;
 }
 
 bool job_pool_is_over(struct job_pool *pool, msec now)
 {
 	if (pool->phase == JOB_POOL_WORKING)
 		return false;
-	if (count_slots(pool, JOB_RUNNING, JOB_RUNNING) + count_slots(pool, JOB_SWEEPING, JOB_SWEEPING) > 0)
+	if (has_processes(pool))
 		pool->give_up_at = MSEC_NEVER;
 	else if (pool->give_up_at == MSEC_NEVER)
 		pool->give_up_at = now + JOB_POOL_PATIENCE;
@@ -467,14 +567,16 @@ bool job_pool_is_over(struct job_pool *pool, msec now)
 
 msec job_pool_deadline(const struct job_pool *pool)
 {
-	msec at = pool->give_up_at;
+	msec at = msec_min(pool->give_up_at, pool->batch_at);
+	bool fetches = may_fetch(pool);
 
-	if (count_slots(pool, JOB_FREE, JOB_FREE) > 0)
+	if (job_pool_count(pool, JOB_FREE, JOB_FREE) > 0)
 		at = msec_min(at, next_claim_at(pool));
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		const struct job_slot *slot = &pool->slot[i];
 
-		if (slot->ticket != 0 || slot->state == JOB_FREE || slot->state == JOB_SWEEPING)
+		if (slot->ticket != 0 || slot->state == JOB_FREE || slot->state == JOB_SWEEPING ||
+			(slot->state == JOB_FETCHING && !fetches))
 			continue;
 		if (slot->state != JOB_WAITING && slot->state != JOB_RUNNING)
 			at = msec_min(at, slot->send_at);

@@ -12,11 +12,15 @@
  *
  * While its breaker is open, the pool starts one job after each pause, and yields to other workers. A suspect waits until the
  * other slots are free, and keeps them free. See collections/pqueue_workers.h.
+ *
+ * A batch is a list of slots that run one command, and are swept together. Its first slot stands for it in the functions under
+ * "commands". Each of its jobs has its own lease and requests, and the queue commits those that are sent together at once.
  */
 #ifndef JOBS_JOB_POOL_H
 #define JOBS_JOB_POOL_H
 
 #include "core/base/breaker.h"
+#include "core/work/batch_rule.h"
 #include "core/work/retry_policy.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/lease.h"
@@ -54,42 +58,52 @@ struct job_slot {      /* the driver may read every field */
 	uint64_t version;            /* of the claim's answer, which is the fencing token; 0: the claim was not answered */
 	msec timeout_at;             /* from RUNNING on; MSEC_NEVER: the attempt has no limit */
 	uint32_t attempts_max;       /* from WAITING on: the limit in force; 0: none */
-	uint32_t backoff;            /* from WAITING on: the queue's msec after a failure; 0: it has only the commands of 0.7 */
+	uint32_t backoff; /* from WAITING on: the queue's msec after a failure; 0: it has only the commands of 0.7 */
 	struct work_failure failure; /* to report with JOB_FAILED; its text is in `error` */
 	struct buffer error;
-	enum job_verdict verdict;    /* from SWEEPING on */
-	enum outcome outcome;        /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
-	uint64_t answer_version;     /* of the store at the last answer */
-	uint64_t ticket;             /* of the request in flight; 0: none */
-	msec send_at;                /* when the request of this state is due */
-	bool is_suspect;             /* from WAITING on: it was running beside other jobs when a worker died */
-	bool was_repeated;           /* an earlier copy of the request may have been applied */
+	enum job_verdict verdict; /* from SWEEPING on */
+	enum outcome outcome; /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
+	uint64_t answer_version; /* of the store at the last answer */
+	uint64_t ticket; /* of the request in flight; 0: none */
+	msec send_at; /* when the request of this state is due */
+	uint64_t claim; /* the number of its claim in this pool */
+	msec claimed_at; /* from WAITING on: when the job arrived */
+	uint64_t batch_limit; /* from WAITING on; see batch_record */
+	struct job_slot *next; /* from RUNNING to SWEEPING: the next job of its batch; NULL: none */
+	bool is_follower; /* another slot is the first of its batch */
+	bool is_suspect; /* from WAITING on: it was running beside other jobs when a worker died */
+	bool was_repeated; /* an earlier copy of the request may have been applied */
 };
 
 struct job_pool_options {
 	struct collection_shape shape;
-	size_t slots;
-	uint64_t jobs_max;           /* the pool drains after it has started this many; 0: no limit */
-	msec timeout;                /* of each attempt; 0 or MSEC_NEVER: none */
-	msec idle;     /* the pool drains when the queue has had no job for it this long; 0: never */
-	struct lease_take take;      /* `holder` is a random seed; `host` is borrowed */
-	bool last_key;               /* see lease_claim */
-	bool rejects;                /* it must not run a job that it could not reject */
+	size_t slots; /* with batches: the commands that run at once, times batch.size */
+	struct batch_options batch;
+	uint64_t jobs_max; /* the pool drains after it has started this many; 0: no limit */
+	msec timeout; /* of each attempt; 0 or MSEC_NEVER: none */
+	msec idle; /* the pool drains when the queue has had no job for it this long; 0: never */
+	struct lease_take take; /* `holder` is a random seed; `host` is borrowed */
+	bool last_key; /* see lease_claim */
+	bool rejects; /* it must not run a job that it could not reject */
 };
 
-struct job_pool {      /* the driver may read every field */
+struct job_pool { /* the driver may read every field */
 	struct job_pool_options options;
 	struct job_slot *slot;
 	bool may_have_jobs;
-	bool was_empty;              /* the last claim found no job, and the pause after the next change has not begun */
+	bool was_empty; /* the last claim found no job, and the pause after the next change has not begun */
 	msec claim_at;
-	msec idle_at;                /* when options.idle ends; MSEC_NEVER: it is not running */
+	msec idle_at; /* when options.idle ends; MSEC_NEVER: it is not running */
 	msec unused_at; /* the same, but it also runs while requests are unanswered */
 	struct breaker breaker;
 	uint64_t claims, started;
+	size_t window; /* claims to send at once. Each job adds one; 0: the last claim has found none */
+	size_t burst; /* of those, the ones that are still to be sent */
+	msec batch_at; /* when batch.wait ends for the next batch; MSEC_NEVER: it is not running */
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
 	msec aborted_at, give_up_at;
-	enum error fault; /* why it drains: ERROR_MALFORMED for an invalid answer, ERROR_OLDER_MEMBER for options.rejects; or OK */
+	enum error
+		fault; /* why it drains: ERROR_MALFORMED for an invalid answer, ERROR_OLDER_MEMBER for options.rejects; or OK */
 };
 
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options);
@@ -109,7 +123,7 @@ struct job_answer {
 	bool was_repeated; /* the driver has sent the request more than once */
 };
 void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer *answer);
-/* The requests in flight will not be answered, except that with the ticket `resent` (0: none). Changes may have been missed. */
+/* The requests in flight will not be answered, except the claims up to the ticket `resent`. Changes may have been missed. */
 void job_pool_on_failover(struct job_pool *pool, msec now, uint64_t resent);
 /* change: see collections/change.h; empty: a reset. */
 void job_pool_on_change(struct job_pool *pool, struct bytes change);
@@ -118,6 +132,11 @@ void job_pool_on_change(struct job_pool *pool, struct bytes change);
 
 /* Returns true if the slot has entered RUNNING. The driver starts the command. */
 bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot);
+/* The same for any slot, and the only way to start a batch. Call it until it returns NULL, before the requests are sent. */
+struct job_slot *job_pool_start_next(struct job_pool *pool, msec now);
+size_t job_batch_count(const struct job_slot *first);
+/* Returns whether the slot is the first of a batch whose jobs are all in SWEEPING. *is_done: each has JOB_DONE. */
+bool job_batch_is_sweeping(const struct job_slot *first, bool *is_done);
 /* Returns when the slot's command must get SIGTERM. SIGKILL must follow within LEASE_CLIENT_GRACE. */
 msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot);
 /* Returns whether that time has come, and is the timeout of the attempt. */

@@ -112,6 +112,11 @@ void http_head_add_field(struct http_head *head, const char *name, const char *v
 	}
 }
 
+void http_head_refuse_fold(struct http_head *head)
+{
+	refuse(head, 400, "a header must not continue on a second line");
+}
+
 void http_head_finish(struct http_head *head, const char *target, bool is_version_1_0)
 {
 	read_target(head, target);

@@ -21,6 +21,7 @@ struct http_head {
 };
 
 void http_head_add_field(struct http_head *head, const char *name, const char *value);
+void http_head_refuse_fold(struct http_head *head); /* a field continues on a second line */
 void http_head_finish(struct http_head *head, const char *target, bool is_version_1_0); /* after the last field */
 
 #endif

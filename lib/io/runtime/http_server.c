@@ -291,9 +291,12 @@ static enum MHD_Result queue_response(struct http_exchange *exchange)
 
 /* ---- requests ---- */
 
+/* libmicrohttpd 0.9 appends a folded line to the name, in a copy after its read buffer. Version 1 unfolds it correctly. */
 static enum MHD_Result add_field(void *head, enum MHD_ValueKind kind, const char *name, const char *value)
 {
 	(void)kind;
+	if (value && (uintptr_t)name > (uintptr_t)value)
+		http_head_refuse_fold(head);
 	http_head_add_field(head, name, value ? value : "");
 	return MHD_YES;
 }

@@ -10,6 +10,8 @@
 #include "cmd/shared/values/collection_input.h"
 #include "cmd/shared/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
+#include "core/wire/skill.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/sequence.h"
 
 #define DELETE_BATCH 4096   /* keys in one command */
@@ -21,6 +23,7 @@ struct bulk_change {
 	bool has_proposed;        /* so entries may have changed, even if no reply has arrived */
 	uint64_t changed;         /* entries */
 	uint64_t version;         /* of the last write; 0: none */
+	bool wants_all;           /* retry: no key was given */
 	struct id_table wanted;   /* retry: the hashes of the keys that were not found yet */
 	struct buffer keys;       /* a sequence of the keys to change on the current page */
 };
@@ -106,7 +109,7 @@ static void plan_retry(void *self, uint64_t index, const struct bytes part[PARTS
 	struct id hash = id_hash(part[PART_KEY]);
 
 	(void)index;
-	if (!batch->settings->all && !id_table_get(&batch->wanted, &hash))
+	if (!batch->wants_all && !id_table_get(&batch->wanted, &hash))
 		return;
 	id_table_remove(&batch->wanted, &hash);
 	sequence_put(&batch->keys, part[PART_KEY]);
@@ -165,45 +168,49 @@ static int read_input(struct bulk_change *batch)
 	return status == FEED_END ? EXIT_YES : status == FEED_BAD ? EXIT_DATA : EXIT_IO;
 }
 
-static int retry_failed(struct bulk_change *batch)
+static int retry_jobs(struct bulk_change *batch)
 {
+	bool is_now = batch->settings->selection.now;
 	struct collection_pages pages = {.shape = &batch->shape,
-		.list = PAGES_FAILED,
-		.last_list = PAGES_FAILED,
+		.list = is_now ? PAGES_TAKEN : PAGES_FAILED,
+		.last_list = is_now ? PAGES_TAKEN : PAGES_FAILED,
 		.is_live = true,
 		.entry = plan_retry,
 		.self = batch};
 	uint64_t keys = batch->wanted.count;
 	int status = EXIT_YES;
 
-	while (status == EXIT_YES && (batch->settings->all || batch->wanted.count > 0)) {
+	while (status == EXIT_YES && (batch->wants_all || batch->wanted.count > 0)) {
 		status = collection_read_page(batch->remote, batch->settings, &pages);
 		if (status == EXIT_YES)
-			status = change_keys(batch, pqueue_retry);
+			status = change_keys(batch, is_now ? pqueue_retry_now : pqueue_retry);
 	}
 	pages_fini(&pages);
 	if (status != EXIT_YES && status != EXIT_NO)
 		return status;
 	if (batch->changed >= keys)
 		return EXIT_YES;
-	report("not-found", NULL, "requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not in 'ls --failed -o key'",
-		batch->changed, keys);
+	report("not-found", NULL, "requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not %s",
+		batch->changed, keys, is_now ? "waiting for their next attempt" : "in 'ls --failed -o key'");
 	return EXIT_NO;
 }
 
 int collection_retry_run(const struct collection_invocation *invocation)
 {
-	struct bulk_change batch = {.settings = invocation->settings};
+	const struct job_selection *selection = &invocation->settings->selection;
+	struct bulk_change batch = {.settings = invocation->settings, .wants_all = invocation->count == 0};
 	bool has_input = collection_has_key_input(invocation);
 	int status;
 
-	if (batch.settings->all == (invocation->count > 0))
+	if (batch.wants_all ? !selection->all && !selection->now : selection->all)
 		usage_error("retry takes STORE, and one of KEY..., - and --all");
 	batch.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
+	if (selection->now && !remote_has_capabilities(batch.remote, SKILL_V0_8))
+		return remote_free(batch.remote, remote_outcome(batch.remote, ERROR_OLDER_MEMBER));
 	status = has_input ? read_input(&batch) : read_operands(&batch, invocation);
 	if (status == EXIT_YES)
-		status = retry_failed(&batch);
+		status = retry_jobs(&batch);
 	id_table_fini(&batch.wanted);
 	return finish(&batch, status, "jobs were requeued");
 }

@@ -205,8 +205,10 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 	}
 	if (settings->holds)
 		return collection_while_run(&invocation);
-	if (settings->taken || settings->failed)
+	if (collection_count_selections(&settings->selection) > 0)
 		return collection_held_run(&invocation);
+	if (strcmp(verb, "pause") == 0 && settings->common.has_wait)
+		return collection_pause_run(&invocation);
 	if (strcmp(verb, "take") == 0 && invocation.command)
 		return collection_job_run(&invocation);
 	if (settings->common.has_wait && settings->common.wait > 0 && is_patient(&invocation))

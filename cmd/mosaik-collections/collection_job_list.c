@@ -1,5 +1,5 @@
 /*
- * collection_job_list.c - `ls` and `len` with --taken or --failed, and the hint that failed jobs fill its capacity.
+ * collection_job_list.c - `ls` and `len` for the jobs that are not ready, and the hint that failed jobs fill its capacity.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -8,11 +8,15 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/verbs/job_text.h"
 #include "cmd/shared/values/values.h"
+#include "core/wire/skill.h"
 
 struct job_list {
 	struct collection_shape shape;
 	struct collection_pages pages;
 	struct verb_options options;
+	const struct job_selection *selection;
+	bool counts; /* and prints no job */
+	uint64_t count; /* of the selected jobs */
 	struct buffer output;
 	size_t split_entries; /* that were left out */
 };
@@ -27,7 +31,13 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	struct job_list *list = self;
 	struct buffer *output = &list->output;
+	bool is_delayed = list->pages.state.phase == ENTRY_DELAYED;
 
+	if (is_delayed ? list->selection->running : list->selection->delayed)
+		return;
+	list->count++;
+	if (list->counts)
+		return;
 	if (list->options.columns.count > 0) {
 		const struct verb_call call = {.shape = &list->shape, .options = &list->options};
 
@@ -54,30 +64,39 @@ static void skip_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	(void)part;
 }
 
+int collection_count_selections(const struct job_selection *selection)
+{
+	return selection->taken + selection->running + selection->delayed + selection->failed;
+}
+
 int collection_held_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	enum pages_list which = settings->failed ? PAGES_FAILED : PAGES_TAKEN;
-	bool counts = strcmp(invocation->verb, "len") == 0;
+	const struct job_selection *selection = &settings->selection;
+	enum pages_list which = selection->failed ? PAGES_FAILED : PAGES_TAKEN;
 	struct job_list list = {.options = collection_verb_options(settings),
+		.selection = selection,
+		.counts = strcmp(invocation->verb, "len") == 0,
 		.pages = {.shape = &list.shape,
 			.list = which,
 			.last_list = which,
-			.with_failures = settings->failed && settings->common.json && !counts,
-			.entry = counts ? skip_job : show_job,
+			.with_states = selection->running || selection->delayed,
+			.entry = show_job,
 			.self = &list}};
 	struct remote *remote;
 	int status = EXIT_YES;
 
-	if (invocation->count != 0 || (settings->taken && settings->failed))
-		usage_error("%s takes STORE and at most one of --taken and --failed", invocation->verb);
+	if (invocation->count != 0 || collection_count_selections(selection) > 1)
+		usage_error("%s takes STORE and at most one of --taken, --running, --delayed and --failed", invocation->verb);
 	if (settings->descending)
-		usage_error("--desc cannot be combined with --taken or --failed; pipe the list into sort -rn");
+		usage_error("--desc lists only ready jobs; pipe this list into sort -rn");
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
+	if (selection->failed && settings->common.json && !list.counts)
+		list.pages.detail = remote_has_capabilities(remote, SKILL_V0_8) ? PAGES_WITH_ERRORS : PAGES_WITH_FAILURES;
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
-	if (counts && status == EXIT_NO)
-		verb_show_count(&(struct verb_call){.options = &list.options}, list.pages.index, &list.output);
+	if (list.counts && status == EXIT_NO)
+		verb_show_count(&(struct verb_call){.options = &list.options}, list.count, &list.output);
 	if (status == EXIT_NO)
 		status = collection_check_torn(&list.shape, list.pages.first, list.pages.last);
 	if (status == EXIT_YES && list.split_entries > 0) {

@@ -13,7 +13,7 @@
 #include "cmd/shared/options/vote_settings.h"
 
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
-#define COLLECTION_ROWS_MAX 72
+#define COLLECTION_ROWS_MAX 80
 
 struct worker_settings {
 	uint64_t attempts;             /* 0: not given; UINT64_MAX: inf. It also sets `retries` */
@@ -22,6 +22,12 @@ struct worker_settings {
 	enum framing framing;          /* of the command's input */
 	bool as_argument;
 	enum worker_protocol protocol; /* --persistent or --persistent-json */
+};
+
+/* The jobs of a pqueue that a verb applies to. */
+struct job_selection {
+	bool taken, running, delayed, failed;   /* ls, len */
+	bool all, now;                          /* retry */
 };
 
 struct update_settings {
@@ -71,8 +77,7 @@ struct collection_settings {
 	/* pqueue */
 	bool highest;                  /* --max */
 	bool descending;               /* --desc */
-	bool taken, failed;            /* ls: those items */
-	bool all;                      /* retry: every failed job */
+	struct job_selection selection;
 	uint64_t parallel;             /* work: -P; 0: not given */
 	msec delay;                    /* push; 0: not given */
 	struct push_conditions push;

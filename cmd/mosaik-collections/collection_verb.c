@@ -262,11 +262,12 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		options.input = &whole;
 	}
 	remote = find_store(invocation, &call, &shape);
-	if (!remote_has_capabilities(remote, verb_capabilities(&call)))
-		(void)verb_fall_back(&call);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);
-	status = run_call(remote, settings, &call, &output);
+	if (remote_has_capabilities(remote, verb_capabilities(&call)) || verb_fall_back(&call))
+		status = run_call(remote, settings, &call, &output);
+	else
+		status = remote_outcome(remote, ERROR_OLDER_MEMBER);
 	if (output.size > 0)
 		printed = collection_print(&output);
 	if (printed != EXIT_YES && status == EXIT_YES && verb->writes && !settings->print_version)

@@ -33,7 +33,9 @@ collection_run collection_job_run;             /* pqueue: take -- CMD */
 collection_run collection_work_run;            /* pqueue */
 collection_run collection_add_run;             /* pqueue: add with - */
 collection_run collection_retry_run;           /* pqueue */
-collection_run collection_held_run;            /* pqueue: ls and len with --taken or --failed */
+collection_run collection_held_run;            /* pqueue: ls and len of the jobs that are not ready */
+collection_run collection_pause_run;           /* pqueue: pause -w */
+int collection_count_selections(const struct job_selection *selection);   /* the options that collection_held_run needs */
 collection_run collection_delete_prefix_run;   /* map, set: del and rm with --prefix */
 collection_run collection_tail_run;            /* vec */
 collection_run collection_subset_run;          /* set; STORE is compared with another set */

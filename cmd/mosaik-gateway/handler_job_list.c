@@ -3,6 +3,7 @@
  */
 #include "cmd/shared/verbs/job_text.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "core/wire/skill.h"
 
 static bool counts(const struct task *task)
 {
@@ -26,9 +27,10 @@ static void start(struct task *task)
 	*pages = (struct collection_pages){.shape = task_shape(task),
 		.list = list,
 		.last_list = list,
-		.with_failures = list == PAGES_FAILED,
 		.entry = on_job,
 		.self = task};
+	if (list == PAGES_FAILED)
+		pages->detail = channel_has_capabilities(task->user.channel, SKILL_V0_8) ? PAGES_WITH_ERRORS : PAGES_WITH_FAILURES;
 	task->shows_version = true;
 }
 

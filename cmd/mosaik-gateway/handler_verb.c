@@ -24,8 +24,8 @@ static void start(struct task *task)
 		task_finish(task);
 		return;
 	}
-	if (!channel_has_capabilities(task->user.channel, verb_capabilities(call)))
-		(void)verb_fall_back(call);
+	if (!channel_has_capabilities(task->user.channel, verb_capabilities(call)) && !verb_fall_back(call))
+		task_fail(task, ERROR_OLDER_MEMBER);
 }
 
 static bool continues_snapshot(const struct verb_call *call)

@@ -18,17 +18,17 @@
 
 /* The members of responses by their type. All others are whole numbers. */
 #define DATA_MEMBERS "priority key value evicted host data"
-#define TEXT_MEMBERS "op lease cursor error detail applied mark_str"
-#define FLAG_MEMBERS "omitted last again"
-#define NULLABLE_MEMBERS "ttl_ms status failed_at"
+#define TEXT_MEMBERS "op lease cursor error detail applied mark_str state last_error"
+#define FLAG_MEMBERS "omitted last again is_on_hold"
+#define NULLABLE_MEMBERS "ttl_ms status failed_at ready_at last_error"
 
 static const struct api_object {
 	const char *name; /* NULL: the answer is a list of "Entry" */
 	const char *required, *optional;
 } answers[API_ANSWERS] = {
 	[API_GIVES_DONE] = {"Done", "", "count revision"},
-	[API_GIVES_ENTRY] = {"Entry", "", ENTRY},
-	[API_GIVES_LOOKUP] = {"Lookup", "", ENTRY " found"},
+	[API_GIVES_ENTRY] = {"Entry", "", ENTRY " state ready_at"},
+	[API_GIVES_LOOKUP] = {"Lookup", "", ENTRY " state ready_at found"},
 	[API_GIVES_COUNT] = {"Count", "count", ""},
 	[API_GIVES_TTL] = {"Lifetime", "ttl_ms", ""},
 	[API_GIVES_PUSH] = {"Pushed", "", "key evicted"},
@@ -37,15 +37,15 @@ static const struct api_object {
 	[API_GIVES_RECORD_CLAIM] = {"RecordClaim", "", "run produced seq data try again lease valid_ms found"},
 	[API_GIVES_RECORD_LEASE] = {"RecordLease", "", "lease valid_ms found"},
 	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark mark_str"},
-	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", ""},
+	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", "is_on_hold"},
 	[API_GIVES_STREAM_INFO] = {"StreamInfo", "first next run run_first", ""},
 	[API_GIVES_MARK] = {"Mark", "mark mark_str", ""},
 	[API_GIVES_GROUP_CHANGE] = {"GroupChange", "", "count lost running offset skipped"},
 	[API_GIVES_GROUPS] = {"ConsumerGroup", "offset backlog failed members lost blocked delayed", ""},
 	[API_GIVES_FAILED_RECORDS] = {"FailedRecord", "offset attempts", ""},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
-	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at"},
 	[API_GIVES_RECORDS] = {"StreamRecord", "run", "produced cursor seq data next"},
+	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at last_error"},
 };
 
 static const struct api_object others[] = {
@@ -242,6 +242,8 @@ static void put_member(const struct api_object *object, const char *name, struct
 		open_schema(name, "string", out);
 		if (strcmp(object->name, "Step") == 0)
 			json_put_text(out, "description", "One of: " API_STEP_OPS);
+		if (options_has_word(NULLABLE_MEMBERS, name))
+			put_nullable(out);
 		json_put_close(out, "}");
 	} else {
 		open_schema(name, options_has_word(FLAG_MEMBERS, name) ? "boolean" : "integer", out);

@@ -7,7 +7,7 @@
 #include "core/base/check.h"
 #include "streams/replica/stream_state.h"
 
-enum { TYPE_NAMES, ENTRIES, BYTES, REPLICA_QUOTA, FOUNDING_CAPACITY };
+enum { TYPE_NAMES, ENTRIES, BYTES, REPLICA_QUOTA, FOUNDING_CAPACITY, ON_HOLD };
 
 static bool is_number(enum setting setting)
 {
@@ -67,10 +67,10 @@ void store_report_fill(const struct store_report *report, const struct store_set
 
 void store_report_init_collection(struct store_report *report, const char *kind)
 {
-	const bool has_capacity = (store_settings_of_kind(kind) & SETTING_BIT(SETTING_CAPACITY)) != 0;
+	const bool is_queue = (store_settings_of_kind(kind) & SETTING_BIT(SETTING_CAPACITY)) != 0;
 	const struct column own[] = {{"types", COLUMN_TEXT}, {"entries", COLUMN_NUMBER}, {"bytes", COLUMN_NUMBER},
-		{"replica_quota", COLUMN_DETAIL_NUMBER}, {has_capacity ? "founding_capacity" : NULL, COLUMN_DETAIL_NUMBER},
-		{.name = NULL}};
+		{"replica_quota", COLUMN_DETAIL_NUMBER}, {is_queue ? "founding_capacity" : NULL, COLUMN_DETAIL_NUMBER},
+		{"on_hold", COLUMN_YES_NO}, {.name = NULL}};
 
 	store_report_init(report, kind, own);
 }
@@ -83,6 +83,8 @@ void store_report_fill_collection(const struct store_report *report, const struc
 		listing_number(listing, REPLICA_QUOTA, info->replica_quota);
 	if (info->founding_capacity > 0 && report->place[SETTING_CAPACITY] != SIZE_MAX)
 		listing_number(listing, FOUNDING_CAPACITY, info->founding_capacity);
+	if (report->place[SETTING_CAPACITY] != SIZE_MAX)
+		listing_yes_no(listing, ON_HOLD, info->is_on_hold);
 	store_report_fill(report, &info->settings, listing);
 }
 

@@ -7,6 +7,7 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/once_wire.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_wire.h"
 #include "stores/collections/result.h"
 #include "stores/collections/sequence.h"
@@ -18,7 +19,9 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 	struct bytes after = buffer_bytes(&pages->after_key);
 
 	if (pages->list != PAGES_READY) {
-		if (pages->with_failures)
+		if (pages->detail == PAGES_WITH_ERRORS)
+			pqueue_list_errors(query, pages->resumes ? &after : NULL);
+		else if (pages->detail == PAGES_WITH_FAILURES)
 			lease_list_failures(query, pages->resumes ? &after : NULL);
 		else if (pages->resumes && after.size == 0)
 			lease_list_after_empty(query, pages->list == PAGES_FAILED);
@@ -92,10 +95,10 @@ static bool next_lease(struct collection_pages *pages, struct bytes *rest)
 
 	if (!sequence_next(rest, &pages->host) || !sequence_next(rest, &pages->tries) || !type_holds(TYPE_U64, pages->tries))
 		return false;
-	if (pages->with_failures && (!sequence_next(rest, &failure) || !type_holds(TYPE_U64, failure)))
+	if (pages->detail != PAGES_PLAIN && (!sequence_next(rest, &failure) || !type_holds(TYPE_U64, failure)))
 		return false;
-	pages->failure = pages->with_failures ? type_get_u64(failure.data) : 0;
-	return true;
+	pages->failure = pages->detail != PAGES_PLAIN ? type_get_u64(failure.data) : 0;
+	return pages->detail != PAGES_WITH_ERRORS || sequence_next(rest, &pages->error);
 }
 
 static bool next_revision(struct collection_pages *pages, struct bytes *rest)

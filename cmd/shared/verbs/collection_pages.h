@@ -15,6 +15,9 @@
 /* The jobs of a pqueue are in three lists. Other kinds have only the first. */
 enum pages_list { PAGES_READY, PAGES_TAKEN, PAGES_FAILED };
 
+/* What is read of a failed job: also `failure`, or also that and `error`, which needs SKILL_V0_8. */
+enum pages_detail { PAGES_PLAIN, PAGES_WITH_FAILURES, PAGES_WITH_ERRORS };
+
 struct collection_pages {
 	/* Filled in by the owner; borrowed. */
 	const struct collection_shape *shape;
@@ -27,7 +30,7 @@ struct collection_pages {
 	bool is_live;                    /* collection_read_page reads each page from the current state, not from a snapshot */
 	enum pages_list list, last_list; /* pqueue: the first and the last list to read; `list` advances */
 	bool with_states;                /* map, set, pqueue: request `state`; only for snapshot reads */
-	bool with_failures;              /* request `failure`; only for PAGES_FAILED alone, and without with_states */
+	enum pages_detail detail;        /* only for PAGES_FAILED alone, and without with_states */
 	/* Called for each entry, with the parts that the shape has. index: for a vec. */
 	void (*entry)(void *self, uint64_t index, const struct bytes part[PARTS]);
 	void *self;
@@ -38,6 +41,7 @@ struct collection_pages {
 	struct buffer after_priority, after_key;
 	struct bytes host, tries;        /* during `entry`, of a taken or failed job: its last host, and its attempts as a u64 */
 	uint64_t failure;                /* during `entry`, for lease_failure_unpack (collections/lease.h) */
+	struct bytes error;              /* during `entry`: the text of the last failure; may be empty */
 	uint64_t revision;               /* during `entry`; 0 without with_revisions */
 	struct entry_state state;        /* during `entry`. Without with_states, only that of a taken or failed job */
 	uint64_t first, last;            /* versions of the first and the last page */

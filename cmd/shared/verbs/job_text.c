@@ -7,7 +7,7 @@
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
 
-static void put_failure(struct lease_failure failure, struct buffer *output)
+static void put_failure(struct lease_failure failure, struct bytes error, struct buffer *output)
 {
 	if (failure.status != LEASE_NO_STATUS)
 		json_put_number(output, "status", (uint64_t)failure.status);
@@ -17,6 +17,12 @@ static void put_failure(struct lease_failure failure, struct buffer *output)
 		json_put_number(output, "failed_at", (uint64_t)failure.wall);
 	else
 		json_put_null(output, "failed_at");
+	if (error.size > 0) {
+		json_put_name(output, NULL);
+		values_member("last_error", TYPE_BYTES, error, output);
+	} else {
+		json_put_null(output, "last_error");
+	}
 }
 
 void job_text_put(const struct collection_pages *pages, const struct bytes part[PARTS], struct buffer *output)
@@ -27,6 +33,23 @@ void job_text_put(const struct collection_pages *pages, const struct bytes part[
 	json_put_name(output, NULL);
 	values_member("try", TYPE_U64, pages->tries, output);
 	if (pages->list == PAGES_FAILED)
-		put_failure(lease_failure_unpack(pages->failure), output);
+		put_failure(lease_failure_unpack(pages->failure), pages->error, output);
+	json_put_close(output, "}\n");
+}
+
+void job_text_put_status(const struct collection_shape *shape, const struct bytes part[PARTS],
+	const struct pqueue_status *status, struct buffer *output)
+{
+	static const char *const names[PQUEUE_PHASES] = {[PQUEUE_IS_READY] = "ready",
+		[PQUEUE_IS_RUNNING] = "running",
+		[PQUEUE_IS_DELAYED] = "delayed",
+		[PQUEUE_HAS_FAILED] = "failed"};
+
+	values_entry_open(shape, part, output);
+	json_put_text(output, "state", names[status->phase]);
+	if (status->ready_at != 0)
+		json_put_number(output, "ready_at", (uint64_t)status->ready_at);
+	else
+		json_put_null(output, "ready_at");
 	json_put_close(output, "}\n");
 }

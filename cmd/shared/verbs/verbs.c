@@ -11,6 +11,7 @@
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_gated.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
@@ -82,8 +83,23 @@ struct stepped_push verb_stepped_push(const struct verb_call *call)
 		.key = buffer_bytes(&call->part[PART_KEY]), .value = buffer_bytes(&call->part[PART_VALUE])};
 }
 
+bool verb_reads_status(const struct verb_call *call)
+{
+	return call->verb->other == verb_encode_job && call->options->form == VERB_JSON && call->options->columns.count == 0 &&
+		!call->omits_status;
+}
+
+void verb_encode_job(const struct verb_call *call, struct buffer *out)
+{
+	(verb_reads_status(call) ? pqueue_get_status : pqueue_get)(out, buffer_bytes(&call->part[PART_KEY]));
+}
+
 bool verb_fall_back(struct verb_call *call)
 {
+	if (verb_reads_status(call) && call->asked == 0) {
+		call->omits_status = true;
+		return true;
+	}
 	if (!compares_job(call) || call->push_step != PUSH_STEP_NONE)
 		return false;
 	call->push_step = PUSH_STEP_IF_ABSENT;
@@ -197,6 +213,8 @@ static bool uses_revisions(const struct verb_call *call)
 
 uint64_t verb_capabilities(const struct verb_call *call)
 {
+	if (call->verb->bare == pqueue_pause || call->verb->bare == pqueue_resume || verb_reads_status(call))
+		return SKILL_V0_8;
 	return compares_job(call) && call->push_step == PUSH_STEP_NONE ? SKILL_V0_8 : 0;
 }
 

@@ -153,6 +153,7 @@ struct verb_call {
 	/* After a cas has failed: it reads a value that the result left out, or repeats with the spelling of result_respells. */
 	enum { RESPELLING_NONE, RESPELLING_READS, RESPELLING_REPEATS } respelling;
 	enum push_step push_step;    /* after verb_fall_back */
+	bool omits_status;           /* likewise: `get` of a pqueue reads only the entry */
 	enum outcome outcome;        /* of the last answer, or of a push that took several requests */
 	uint64_t revision;           /* in the last answer; 0: none */
 	size_t asked;                /* how many requests were made */
@@ -177,7 +178,7 @@ unsigned verb_conditions(const struct verb_options *options);
 uint64_t verb_capabilities(const struct verb_call *call);
 /*
  * For a store that lacks those capabilities, or has refused the request with ERROR_OLDER_MEMBER. Returns whether the call
- * continues with several requests that need fewer.
+ * continues with requests that need fewer. If not, it must not be sent.
  */
 bool verb_fall_back(struct verb_call *call);
 /* Returns whether the verb takes this many operands. */

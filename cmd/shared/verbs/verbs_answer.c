@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/verbs/job_text.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/verbs/collection_value.h"
@@ -258,10 +259,17 @@ static bool show_page(struct verb_call *call, struct bytes answer, struct buffer
 
 static bool show_entry(struct verb_call *call, const struct result *result, struct buffer *out)
 {
+	struct pqueue_status status;
+
 	for (unsigned i = 0; i < PARTS; i++)
 		if (collection_has(call->shape->kind, (enum part)i) && !type_holds(call->shape->type[i], result->value[i]))
 			return false;
-	verb_show_entry(call, 0, result->value, out);
+	if (!verb_reads_status(call))
+		verb_show_entry(call, 0, result->value, out);
+	else if (pqueue_status_read(result, &status))
+		job_text_put_status(call->shape, result->value, &status, out);
+	else
+		return false;
 	return true;
 }
 

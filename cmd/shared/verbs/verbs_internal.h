@@ -7,7 +7,9 @@
 typedef void verb_encoder(const struct verb_call *call, struct buffer *out);
 
 verb_encoder verb_encode_list, verb_encode_swap, verb_encode_insert, verb_encode_push, verb_encode_add, verb_encode_take,
-	verb_encode_range;
+	verb_encode_range, verb_encode_job;
+
+bool verb_reads_status(const struct verb_call *call);   /* whether the request is pqueue_get_status */
 bool verb_next_sum(const struct verb_call *call, const struct bytes *before, struct buffer *after,
 	char problem[VALUES_PROBLEM_SIZE]);
 struct stepped_push verb_stepped_push(const struct verb_call *call); /* borrows from the call */

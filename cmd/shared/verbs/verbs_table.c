@@ -11,6 +11,7 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/once_wire.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_gated.h"
 #include "stores/collections/set_wire.h"
 #include "stores/collections/vec_wire.h"
@@ -289,9 +290,17 @@ static const struct verb pqueue_verbs[] = {
 	{{"dismiss", "STORE", "reset the number of evicted jobs", WRITES,
 		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},
-	{{"retry", "STORE KEY...|-|--all", "requeue failed jobs (- is stdin)", WRITES " all",
+	{{"retry", "STORE KEY...|-|--all", "requeue failed jobs (- is stdin)", WRITES " all now",
 		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
-		"not that of a failed job. With -, read the keys from stdin."}, .action = VERB_DO_RETRY},
+		"not that of a failed job. With -, read the keys from stdin. With --now, end the\n"
+		"backoff of these waiting jobs instead; without a KEY, of all."}, .action = VERB_DO_RETRY},
+	{{"pause", "STORE", "start no more jobs", WRITES,
+		"Give no job to any worker until resume. Running jobs finish, and pushes succeed.\n"
+		"With -w DUR, also wait until no job runs."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_pause},
+	{{"resume", "STORE", "end a pause", WRITES,
+		"Give jobs to the workers again."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_resume},
 	{{"min", "STORE", "print the ready job of the lowest priority", READS " columns",
 		"Print the ready job with the lowest priority, or exit with status 1."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_min},
@@ -300,11 +309,11 @@ static const struct verb pqueue_verbs[] = {
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_max},
 	{{"get", "STORE KEY...", "print these jobs", READS " columns",
 		"Print these jobs, in any state. Exit with status 1 if any is missing."},
-		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_ENTRIES, .part = pqueue_get},
-	{{"len", "STORE", "count the ready jobs", READS " taken failed",
+		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_ENTRIES, .other = verb_encode_job},
+	{{"len", "STORE", "count the ready jobs", READS " taken failed running delayed",
 		"Print the number of ready jobs."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .bare = pqueue_len},
-	{{"ls", "STORE", "list the ready jobs", READS " taken failed desc columns",
+	{{"ls", "STORE", "list the ready jobs", READS " taken failed running delayed desc columns",
 		"Print the ready jobs, starting at the lowest priority."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
 	{{"reprio", "STORE KEY PRIO", "change the priority of a job", WRITES,

@@ -1,0 +1,142 @@
+#!/usr/bin/env bats
+# The retry policy of a queue, its pause, and the states of its jobs.
+# tests/run: sanitized
+# shellcheck disable=SC2154,SC2016  # bats sets $stderr; the jobs expand their own variables
+load ../helper
+load ../gateway
+load ../pool
+
+has_len() { [ "$(mosaik pqueue len jobs "${@:2}")" = "$1" ]; }
+has_info() { [ "$(mosaik pqueue info jobs -o "$1" | xargs)" = "$2" ]; }
+member() { mosaik pqueue get jobs "$1" -j | jq -r ".$2"; }
+serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
+
+@test "the queue's attempts and backoff apply to every worker, and a worker's own limit wins" {
+	start h1
+	mosaik pqueue create jobs -q --replicas 1 --attempts 3 --backoff 10ms..20ms
+	has_info attempts,backoff '3 10ms..20ms'
+	mosaik pqueue push jobs 1 a x
+	run -0 mosaik pqueue work jobs -c 3 -- false
+	[[ $output == *'retrying in 10 ms'*'retrying in 20 ms'*'attempt 3: exit status 1; marking it as failed' ]]
+	has_len 1 --failed
+
+	mosaik pqueue retry jobs a
+	mosaik pqueue work jobs -q -c 1 --retry 0 -- false
+	has_len 1 --failed
+	mosaik pqueue retry jobs a
+	mosaik pqueue work jobs -q -c 4 --attempts inf -- false
+	has_len 0 --failed
+
+	mosaik pqueue edit jobs --attempts inf --backoff 1h
+	[ "$(mosaik pqueue info jobs -j -o attempts,backoff)" = '{"attempts":null,"backoff":"1h"}' ]
+	for range in 0 2s..1s 1s.. ..1s 1s..inf 31d; do run -64 mosaik pqueue edit jobs --backoff "$range"; done
+}
+
+@test "a backoff survives a restart, and retry --now ends it without resetting the attempts" {
+	serve --data data --backoff 1h
+	local server=$pid began
+	mosaik pqueue push jobs 1 a x
+	mosaik pqueue push jobs 1 later x --delay 1d
+	[ "$(member a state) $(member a ready_at)" = 'ready null' ]
+	began=$(now_ms)
+	run -1 mosaik pqueue take jobs -- false
+	ready_at=$(member a ready_at)
+	((ready_at >= began + 3599000 && ready_at <= $(now_ms) + 3601000))
+	kill "$server" && status_of "$server"
+	serve --data data --backoff 1h
+	[ "$(member a state) $(member a ready_at)" = "delayed $ready_at" ]
+	[ "$(mosaik pqueue ls jobs --delayed -o key | xargs)" = 'a later' ]
+	has_len 0 --running
+
+	run -1 mosaik pqueue retry jobs --now later
+	mosaik pqueue retry jobs --now
+	has_len 1 --delayed
+	run -1 mosaik pqueue take jobs -- sh -c 'echo "$MOSAIK_TRY"; exit 1'
+	[ "$output" = 2 ]
+	mosaik pqueue set jobs a corrected
+	[ "$(member a state)" = ready ]
+}
+
+@test "a pause stops waiting workers and takes, and pause -w returns when nothing runs" {
+	serve
+	mkfifo go
+	exec 8<>go
+	background mosaik pqueue work jobs -P 2 -c 3 -- sh -c 'read -r _ <go; echo "$MOSAIK_KEY" >>finished'
+	local worker=$pid
+	mosaik pqueue push jobs 1 a x
+	eventually has_len 1 --running
+	[ "$(member a state)" = running ]
+	run -124 mosaik pqueue pause jobs -w 2s
+	[[ $output == *'is paused, but 1 job is still running'* ]]
+	has_info on_hold yes
+	mosaik pqueue push jobs 1 b x
+	mosaik pqueue push jobs 1 c x
+	run -1 mosaik pqueue take jobs
+	run -1 mosaik pqueue take jobs -- true
+	background mosaik pqueue pause jobs -w inf
+	printf '\n\n\n' >&8
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+	has_len 2
+	[ "$(cat finished)" = a ]
+
+	mosaik pqueue resume jobs
+	mosaik pqueue resume jobs
+	status_of "$worker"
+	[ "$(sort finished | xargs)" = 'a b c' ]
+	has_info on_hold no
+}
+
+@test "a restore keeps the pause and the settings of its target, and the backoff of a job" {
+	serve
+	mosaik pqueue edit jobs --backoff 1h
+	mosaik pqueue push jobs 1 a x
+	run -1 mosaik pqueue take jobs -- false
+	mosaik backup save saved jobs
+	mosaik pqueue pause jobs
+	mosaik backup restore saved jobs
+	has_info on_hold,backoff 'yes 1h'
+	mosaik pqueue retry jobs --now a
+	run -1 mosaik pqueue take jobs
+	mosaik pqueue resume jobs
+	run -0 mosaik pqueue work jobs -c 1 -- false
+	[[ $output == *'attempt 2: exit status 1; retrying in 3600 s' ]]
+}
+
+@test "the gateway pauses a queue, wakes a waiting claim, and fails a job by the queue's policy" {
+	serve --backoff 1h --attempts 2
+	gateway api
+	mosaik pqueue push jobs 1 a x
+	post 200 pqueue/jobs/pause '{}'
+	post 404 pqueue/jobs/claim '{}'
+	post_later pqueue/jobs/claim '{"wait":60}' >claim
+	post 200 pqueue/jobs/resume '{}'
+	eventually grep -q lease claim
+	post 200 pqueue/jobs/fail "$(lease_of "$(cat claim)")"
+	post 200 pqueue/jobs/get '{"key":"a"}'
+	jq -e --argjson now "$(now_ms)" '.state == "delayed" and .ready_at > $now + 3000000' <<<"$reply"
+	mosaik pqueue retry jobs --now
+	post 200 pqueue/jobs/claim '{}'
+	post 200 pqueue/jobs/fail "$(lease_of "$reply")"
+	[ "$(member a state)" = failed ]
+}
+
+@test "until end-upgrade, new features exit with status 76, and a running worker then follows the queue's policy" {
+	tar -xzf "$BATS_TEST_DIRNAME/../../stores/release-7.tar.gz" --no-same-owner
+	use_sample_network stored
+	start h1
+	mosaik pqueue create old -q --replicas 1
+	run -76 mosaik pqueue create new --replicas 1 --attempts 3
+	run -76 mosaik stream create new --replicas 1 --keep 1M --backoff 1m
+	run -76 mosaik pqueue edit old --backoff 1m
+	run -76 mosaik pqueue pause old
+	run -76 mosaik pqueue pause old -w 1m
+	mosaik pqueue push old 1 a x
+	background mosaik pqueue work old -- false 2>work.err
+	eventually grep -q "'a', attempt 1: exit status 1; retrying in 1 s" work.err
+	mosaik pqueue rm old a
+	eventually mosaik node end-upgrade
+	eventually mosaik pqueue edit old --attempts 1
+	mosaik pqueue push old 1 b x
+	eventually grep -q "'b', attempt 1: exit status 1; marking it as failed" work.err
+}

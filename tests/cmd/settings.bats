@@ -19,7 +19,7 @@ declare -gA example=(
 	[capacity]='10 10 20 20'
 	[keep]='7d 7d 1G 1G'
 	[attempts]='2 2 9 9'
-	[backoff]='30s..60m 30s..1h 120 2m'
+	[backoff]='30s..1h 30s..1h 2m 2m'
 )
 
 options() { mosaik "$1" "$2" --list-options | grep -o -- '--[a-z-]*' | cut -c 3- | sort; }

@@ -221,6 +221,8 @@ static const struct {
 	{COLLECTION_PQUEUE, "add 5 x"},
 	{COLLECTION_PQUEUE, "add 5 x --no-evict --delay"},
 	{COLLECTION_PQUEUE, "dismiss"},
+	{COLLECTION_PQUEUE, "pause"},
+	{COLLECTION_PQUEUE, "resume"},
 };
 
 static bool is_covered(enum collection_kind kind, const char *verb)

@@ -10,6 +10,7 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/once_wire.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_gated.h"
 #include "stores/collections/pqueue_stamp.h"
@@ -340,6 +341,62 @@ static void say_gated(void)
 	say("pqueue renew for");
 }
 
+static void govern(void)
+{
+	struct buffer plain;
+
+	stamp();
+	plain = said;
+	said = (struct buffer){0};
+	pqueue_governed(&said, &(struct retry_policy){3, {30000, 3600000}}, buffer_bytes(&plain));
+	buffer_fini(&plain);
+}
+
+/* Also says the answer to the query. */
+static void say_answered(const struct state *queue, const char *what)
+{
+	struct buffer answer = {0};
+
+	assert_int_equal(queue->ops->query(queue->self, buffer_bytes(&said), &answer), OK);
+	say(what);
+	speech_say(&speech, what, 1, buffer_bytes(&answer));
+	buffer_fini(&answer);
+}
+
+static void say_governed(void)
+{
+	struct state queue = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE});
+	struct id holder = id_hash(KEY);
+	uint64_t cursor = 0;
+	void *frozen;
+
+	pqueue_push(&said, &(struct pqueue_entry){OTHER, KEY, VALUE});
+	say_applied(&queue, "push of a governed job");
+	lease_claim(&said, &(struct lease_take){.holder = holder}, false);
+	govern();
+	say_applied(&queue, "governed claim");
+	pqueue_fail_with(&said, KEY, &holder, &(struct work_failure){65, true, 300, OTHER});
+	govern();
+	say_applied(&queue, "governed failure");
+	pqueue_retry_now(&said, KEY);
+	say("pqueue retry now");
+	pqueue_resume(&said);
+	say_applied(&queue, "pqueue resume");
+	pqueue_pause(&said);
+	say_applied(&queue, "pqueue pause");
+	pqueue_get_pause(&said);
+	say_answered(&queue, "pqueue get pause");
+	pqueue_get_status(&said, KEY);
+	say_answered(&queue, "pqueue get status");
+	pqueue_list_errors(&said, NULL);
+	say_answered(&queue, "pqueue list errors");
+	frozen = queue.ops->freeze(queue.self);
+	assert_true(queue.ops->items(frozen, &cursor, SIZE_MAX, &said));
+	say("snapshot of a paused queue with an error");
+	queue.ops->thaw(frozen);
+	queue.ops->free(queue.self);
+}
+
 static void every_command_is_said_as_ever(void **state)
 {
 	struct buffer many = {0};
@@ -364,6 +421,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_stamps_and_reports(buffer_bytes(&many));
 	say_gated();
 	say_compared_pushes();
+	say_governed();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

@@ -1,7 +1,7 @@
 /*
  * handler_group_lease.c - `renew`, `ack`, `fail` and `release` for leases on the records of a consumer group.
  *
- * Each is one request to the leader.
+ * Each is one request to the leader. A deposed leader may not know the group, so a linearizable request confirms that answer.
  */
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/leader_call.h"
@@ -12,6 +12,7 @@
 struct group_lease_task {
 	struct leader_call call;
 	struct buffer leases, error;
+	bool confirms, was_resent;
 };
 
 void handler_group_put_lease(struct task *task, const struct stream_lease *lease, msec began_at)
@@ -52,7 +53,7 @@ static void step(struct task *task)
 	const struct stream_lease_request request = request_of(task, state);
 
 	stream_lease_request_encode(&request, &body);
-	leader_call_send(task, &state->call, buffer_bytes(&body), QUERY_LOCAL);
+	leader_call_send(task, &state->call, buffer_bytes(&body), state->confirms ? QUERY_STRONG : QUERY_LOCAL);
 	buffer_fini(&body);
 }
 
@@ -75,7 +76,7 @@ static void put_outcomes(struct task *task, const struct stream_lease_request *r
 	enum stream_lease_outcome outcome;
 
 	for (size_t n = 0; n < count; n++) {
-		if (!stream_lease_result(request, answer, n, state->call.was_resent, &outcome)) {
+		if (!stream_lease_result(request, answer, n, state->was_resent, &outcome)) {
 			task_explain(task, ERROR_INDETERMINATE);
 			return;
 		}
@@ -102,7 +103,14 @@ static void on_answer(struct task *task, const struct client_fact *fact)
 
 	if (!leader_call_take(task, &state->call, fact))
 		return;
-	if (stream_lease_answer_decode(fact->bytes, &request, &answer) != OK)
+	enum error error = stream_lease_answer_decode(fact->bytes, &request, &answer);
+
+	state->was_resent |= state->call.was_resent;
+	if (error == OK && answer.verdict == STREAM_LEASE_NO_GROUP && !state->confirms) {
+		state->confirms = true;
+		return;
+	}
+	if (error != OK)
 		task_explain(task, ERROR_MALFORMED);
 	else if (answer.verdict == STREAM_LEASE_MALFORMED)
 		api_fail(&task->error, 400, "operand", "the leases belong to several consumer groups");

@@ -472,6 +472,7 @@ enum stream_lease_verdict leader_request_lease(struct producer *producer, msec n
 	if (crew->callers.calls >= (request->kind == STREAM_LEASE_CLAIM ? CALLS_MAX / 2 : CALLS_MAX))
 		return STREAM_LEASE_NO_ROOM;
 	activate(crew, now);
+	window_update(producer);
 	if (request->kind == STREAM_LEASE_CLAIM)
 		return take_claim(crew, now, id, &request->claim);
 	struct lease_call *call = new_call(crew, id);
@@ -548,6 +549,7 @@ msec leader_serve_leases(struct producer *producer, msec now, lease_sink *send, 
 		callers->active_until = 0;
 		crew_callers_fini(crew);
 		crew_note_departure(crew, now);
+		window_update(producer);
 	}
 	return next;
 }

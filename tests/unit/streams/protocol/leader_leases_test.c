@@ -1,0 +1,589 @@
+/* Leases at a leader. The test plays the log, which commits checkpoints, and the disk. */
+#include "mesh.h"
+
+#include "streams/protocol/leader.h"
+
+#define TTL 5000
+#define ANSWERS_MAX 64
+#define RECORD_SIZE 200 /* above LEDGER_INLINE_MAX */
+
+struct reply {
+	struct stream_lease_request request;
+	bool has_arrived;
+	struct stream_lease_answer answer;
+	struct buffer items;
+};
+
+struct stage {
+	struct streams *streams;
+	struct outbox out;
+	struct producer *producer;
+	msec now;
+	uint64_t written, keys;
+	size_t record_size;
+	bool is_log_stalled, is_disk_stalled;
+	struct buffer proposed, committed;
+	uint64_t proposed_version, version, commits;
+	struct stream_claim claim; /* the template of claims */
+	struct reply reply[ANSWERS_MAX]; /* by the id of the request */
+	size_t requests;
+};
+
+static const struct id group = {{1}};
+
+/* ---- the stage ---- */
+
+static struct blob *records_of(const struct stage *stage, uint64_t first, uint64_t count)
+{
+	struct blob *blob = blob_new(BATCH_HEADROOM, count * (CBOR_HEAD_MAX + stage->record_size));
+
+	for (uint64_t offset = first; offset < first + count; offset++) {
+		blob->end += cbor_bytes_head(blob->data + blob->end, stage->record_size);
+		memset(blob->data + blob->end, ' ', stage->record_size);
+		memcpy(blob->data + blob->end, (char[]){'{', '"', 'k', '"', ':', (char)('0' + offset % stage->keys), '}'}, 7);
+		blob->end += stage->record_size;
+	}
+	return blob;
+}
+
+static void take_checkpoint(void *self, const struct stored_group *stored, uint64_t expected)
+{
+	struct stage *stage = self;
+
+	(void)expected;
+	buffer_clear(&stage->proposed);
+	buffer_append(&stage->proposed, stored->checkpoint);
+	stage->proposed_version = stored->version;
+}
+
+static void take_answer(void *self, uint64_t request, const struct stream_lease_answer *answer)
+{
+	struct reply *reply = &((struct stage *)self)->reply[request];
+
+	reply->has_arrived = true;
+	reply->answer = *answer;
+	buffer_clear(&reply->items);
+	buffer_append(&reply->items, answer->items);
+	reply->answer.items = buffer_bytes(&reply->items);
+}
+
+static void report_commit(struct stage *stage)
+{
+	assert_true(leader_on_checkpoint(stage->producer, stage->now,
+		&(struct stored_group){group, stage->version, buffer_bytes(&stage->committed)}, &stage->out));
+}
+
+static void run(struct stage *stage, msec duration)
+{
+	struct streams_fact fact;
+
+	stage->now += duration;
+	for (int turn = 0; turn < 6; turn++) {
+		streams_ops.tick(stage->streams, stage->now, &stage->out);
+		(void)leader_serve_leases(stage->producer, stage->now, take_answer, stage, &stage->out);
+		(void)leader_put_checkpoints(stage->producer, stage->now, take_checkpoint, stage, &stage->out);
+		if (!stage->is_log_stalled && stage->proposed_version != stage->version) {
+			buffer_clear(&stage->committed);
+			buffer_append(&stage->committed, buffer_bytes(&stage->proposed));
+			stage->version = stage->proposed_version;
+			stage->commits++;
+			report_commit(stage);
+		}
+		while (!stage->is_disk_stalled && streams_next_fact(stage->streams, &fact))
+			if (fact.kind == PRODUCER_WANTED)
+				producer_supply(stage->streams, stage->now, stage->producer,
+					(struct supply){records_of(stage, 0, stage->written), stage->written, .stamps = NULL},
+					&stage->out);
+		streams_ops.check(stage->streams);
+	}
+}
+
+/* Starts a term with what is committed. */
+static void elect(struct stage *stage)
+{
+	struct past past = {.next = stage->written, .run = &(struct stream_run){77, 0}, .runs = 1, .was_clean = true};
+
+	if (stage->producer != NULL)
+		producer_free(stage->streams, stage->producer, &stage->out);
+	stage->producer = producer_new(stage->streams, stage->now,
+		&(struct producer_options){.stream = {{2}},
+			.is_leader = true,
+			.keep = MIB,
+			.past = &past,
+			.tries_max = 4,
+			.backoff = {1000, 1000},
+			.max_stall = MSEC_NEVER,
+			.linger = MSEC_NEVER});
+	leader_set_capabilities(stage->producer, SKILL_GATE | SKILL_V0_8);
+	stage->proposed_version = stage->version;
+	if (stage->version != 0)
+		report_commit(stage);
+	run(stage, 0);
+}
+
+static void append(struct stage *stage, uint64_t count)
+{
+	struct queue stamps = {0};
+
+	*(struct stamp_span *)queue_put(&stamps, sizeof(struct stamp_span)) = (struct stamp_span){stage->written,
+		{.produced = 9}};
+	leader_write(stage->producer, stage->now,
+		(struct supply){records_of(stage, stage->written, count), count, stage->written, .stamps = &stamps},
+		&stage->out);
+	stage->written += count;
+	queue_fini(&stamps);
+	run(stage, 0);
+}
+
+static int set_up(void **state)
+{
+	struct stage *stage = *state = memory_new(sizeof *stage);
+
+	stage->now = 1000;
+	stage->keys = 2;
+	stage->record_size = RECORD_SIZE;
+	stage->claim = (struct stream_claim){group, .label = bytes_of_text("billing")};
+	stage->streams = streams_new(&(struct streams_options){.self = mesh_id(1), .seed = 5}, stage->now);
+	elect(stage);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	struct stage *stage = *state;
+
+	streams_free(stage->streams);
+	outbox_fini(&stage->out);
+	buffer_fini(&stage->proposed);
+	buffer_fini(&stage->committed);
+	for (size_t i = 0; i < ANSWERS_MAX; i++)
+		buffer_fini(&stage->reply[i].items);
+	memory_free(stage);
+	return 0;
+}
+
+/* ---- requests ---- */
+
+static struct reply *resend(struct stage *stage, struct reply *reply)
+{
+	uint64_t id = (uint64_t)(reply - stage->reply);
+	struct stream_lease_answer refusal = {
+		.verdict = leader_request_lease(stage->producer, stage->now, id, &reply->request)};
+
+	reply->has_arrived = false;
+	if (refusal.verdict != STREAM_LEASE_ANSWERED)
+		take_answer(stage, id, &refusal);
+	run(stage, 0);
+	return reply;
+}
+
+static struct reply *request(struct stage *stage, struct stream_lease_request request)
+{
+	assert_true(stage->requests < ANSWERS_MAX);
+	stage->reply[stage->requests].request = request;
+	return resend(stage, &stage->reply[stage->requests++]);
+}
+
+static struct reply *claim(struct stage *stage, uint64_t count)
+{
+	stage->claim.count = count;
+	stage->claim.holder = stream_holder_new(stage->requests, TTL);
+	return request(stage, (struct stream_lease_request){STREAM_LEASE_CLAIM, .claim = stage->claim});
+}
+
+static struct claimed_record record_of(const struct reply *claimed, size_t n)
+{
+	struct bytes items = claimed->answer.items;
+	struct claimed_record record;
+
+	for (size_t i = 0; i <= n; i++)
+		assert_true(claimed_record_next(&items, &record));
+	return record;
+}
+
+static struct reply *expect_claim(struct reply *claimed, uint64_t first, uint64_t count, uint64_t attempts)
+{
+	assert_true(claimed->has_arrived);
+	assert_int_equal(claimed->answer.verdict, STREAM_LEASE_ANSWERED);
+	assert_int_equal(claimed->answer.count, count);
+	for (size_t n = 0; n < count; n++) {
+		assert_int_equal(record_of(claimed, n).offset, first + n);
+		assert_int_equal(record_of(claimed, n).attempts, attempts);
+	}
+	return claimed;
+}
+
+static void expect_nothing(struct stage *stage)
+{
+	expect_claim(claim(stage, 100), 0, 0, 0);
+}
+
+/* Sends the first `count` leases of a claim. */
+static struct reply *send_leases(struct stage *stage, struct stream_lease_request sent, const struct reply *claimed,
+	size_t count)
+{
+	struct buffer leases = {0};
+
+	for (size_t n = 0; n < count; n++)
+		stream_lease_put(&leases,
+			&(struct stream_lease){claimed->answer.run, claimed->answer.epoch, record_of(claimed, n).offset,
+				claimed->request.claim.holder});
+	sent.leases = buffer_bytes(&leases);
+	struct reply *reply = request(stage, sent);
+
+	buffer_fini(&leases);
+	return reply;
+}
+
+/* Returns the outcome of the first lease of a claim. */
+static enum stream_lease_outcome report(struct stage *stage, enum stream_lease_kind kind, const struct reply *claimed)
+{
+	struct reply *reply = send_leases(stage, (struct stream_lease_request){kind, .failure = WORK_FAILURE(3)}, claimed, 1);
+
+	assert_true(reply->has_arrived);
+	return reply->answer.verdict == STREAM_LEASE_NO_GROUP ? STREAM_LEASE_LOST : reply->answer.items.data[0];
+}
+
+static void operate(struct stage *stage, enum group_operation_kind kind)
+{
+	assert_true(leader_operate(stage->producer, stage->now, (uint64_t)stage->now + kind,
+		&(struct group_operation){kind, group, .is_for_all = true}, &stage->out));
+	run(stage, 0);
+}
+
+static struct group_backlog backlog_of(const struct stage *stage)
+{
+	struct group_backlog backlog = {.crew = NULL};
+
+	assert_true(producer_next_backlog(stage->producer, stage->now, &backlog));
+	return backlog;
+}
+
+static void order_by_key(struct stage *stage)
+{
+	stage->claim.mode = (struct group_mode){ORDER_BY_KEY, .field = "k"};
+}
+
+/* ---- tests ---- */
+
+static void answers_follow_a_commit_that_requests_share(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 300);
+	struct reply *first = expect_claim(claim(stage, 100), 0, 100, 0);
+	uint64_t commits = stage->commits;
+
+	assert_int_equal(record_of(first, 0).content.size, RECORD_SIZE);
+	assert_int_equal(record_of(first, 0).produced, 9);
+	stage->is_log_stalled = true;
+	struct reply *replies[] = {send_leases(stage, (struct stream_lease_request){.kind = STREAM_LEASE_RENEW}, first, 1),
+		send_leases(stage, (struct stream_lease_request){.kind = STREAM_LEASE_ACK}, first, 100), claim(stage, 100),
+		claim(stage, 100)};
+
+	for (size_t i = 0; i < 4; i++)
+		assert_false(replies[i]->has_arrived);
+	stage->is_log_stalled = false;
+	run(stage, 0);
+	assert_int_equal(stage->commits, commits + 2);
+	expect_claim(replies[3], 200, 100, 0);
+	assert_int_equal(backlog_of(stage).offset, 100);
+	assert_int_equal(backlog_of(stage).members, 2);
+}
+
+static void expiry_counts_an_attempt_and_release_does_not(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 1);
+	assert_int_equal(report(stage, STREAM_LEASE_RELEASE, expect_claim(claim(stage, 1), 0, 1, 0)), STREAM_LEASE_APPLIED);
+	struct reply *second = expect_claim(claim(stage, 1), 0, 1, 0);
+
+	assert_true(record_of(second, 0).is_again);
+	run(stage, TTL - 1);
+	assert_int_equal(report(stage, STREAM_LEASE_RENEW, second), STREAM_LEASE_APPLIED);
+	run(stage, TTL - 1);
+	assert_int_equal(backlog_of(stage).in_flight, 1);
+	run(stage, 1);
+	expect_nothing(stage);
+	run(stage, 1000);
+	struct reply *third = expect_claim(claim(stage, 1), 0, 1, 1);
+
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, second), STREAM_LEASE_LOST);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, third), STREAM_LEASE_APPLIED);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, third), STREAM_LEASE_FINISHED);
+}
+
+static void a_claim_waits_as_a_member_and_writes_nothing_when_it_ends(void **state)
+{
+	struct stage *stage = *state;
+
+	stage->claim.wait = 3000;
+	struct reply *first = claim(stage, 5), *second = claim(stage, 5);
+
+	assert_int_equal(backlog_of(stage).members, 2);
+	run(stage, 700);
+	append(stage, 2);
+	assert_int_equal(expect_claim(first, 0, 2, 0)->answer.waited, 700);
+	assert_false(second->has_arrived);
+	stage->is_log_stalled = true;
+	run(stage, 2300);
+	expect_claim(second, 0, 0, 0);
+}
+
+static void a_cancelled_claim_costs_no_attempt(void **state)
+{
+	struct stage *stage = *state;
+
+	stage->claim.wait = 3000;
+	struct reply *waiting = claim(stage, 5);
+
+	request(stage, (struct stream_lease_request){STREAM_LEASE_CANCEL, .claim = stage->claim});
+	expect_claim(waiting, 0, 0, 0);
+	append(stage, 2);
+	stage->is_log_stalled = true;
+	struct reply *filled = claim(stage, 5);
+
+	request(stage, (struct stream_lease_request){STREAM_LEASE_CANCEL, .claim = stage->claim});
+	stage->is_log_stalled = false;
+	assert_false(record_of(expect_claim(claim(stage, 5), 0, 2, 0), 0).is_again);
+	assert_int_equal(filled->answer.count, 0);
+}
+
+static void a_resent_claim_leaves_its_records_until_it_is_replaced(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 2);
+	struct reply *lost = claim(stage, 5);
+
+	elect(stage);
+	assert_int_equal(resend(stage, lost)->answer.verdict, STREAM_LEASE_REPEATED);
+	expect_nothing(stage);
+	stage->claim.replaced = lost->request.claim.holder;
+	expect_claim(claim(stage, 5), 0, 2, 0);
+}
+
+static void failures_halve_the_batch_and_only_one_lease_is_rejected(void **state)
+{
+	struct stage *stage = *state;
+	struct stream_lease_request reject = {STREAM_LEASE_FAIL, .failure = {65, true, MSEC_NEVER, bytes_of_text("bad")}};
+	struct group_checkpoint checkpoint;
+
+	append(stage, 8);
+	send_leases(stage, reject, expect_claim(claim(stage, 8), 0, 8, 0), 8);
+	assert_int_equal(backlog_of(stage).failed, 0);
+	send_leases(stage, reject, expect_claim(claim(stage, 8), 0, 4, 1), 1);
+	assert_int_equal(checkpoint_decode(buffer_bytes(&stage->committed), &checkpoint), OK);
+	assert_int_equal(checkpoint.records.record[0].state, CHECKPOINT_FAILED);
+	assert_int_equal(checkpoint.records.record[0].status, 65);
+	assert_true(bytes_equal(failure_texts_get(checkpoint.errors, 0), bytes_of_text("bad")));
+	checkpoint_records_fini(&checkpoint.records);
+	send_leases(stage, (struct stream_lease_request){STREAM_LEASE_FAIL, .failure = {.delay = 3000}}, claim(stage, 8), 4);
+	run(stage, 2999);
+	expect_nothing(stage);
+	run(stage, 1);
+	expect_claim(claim(stage, 8), 4, 2, 2);
+}
+
+static void a_record_that_always_expires_fails_alone(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 1);
+	for (uint64_t attempts = 0; attempts < 4; attempts++) {
+		expect_claim(claim(stage, 100), 0, 1, attempts);
+		run(stage, TTL);
+		run(stage, 1000);
+	}
+	assert_int_equal(backlog_of(stage).failed, 1);
+}
+
+static void an_election_restarts_a_lease_which_holds_only_its_key(void **state)
+{
+	struct stage *stage = *state;
+
+	order_by_key(stage);
+	append(stage, 4);
+	struct reply *first = expect_claim(claim(stage, 1), 0, 1, 0);
+
+	run(stage, TTL - 1);
+	elect(stage);
+	expect_claim(claim(stage, 4), 1, 1, 0);
+	run(stage, TTL - 1);
+	expect_nothing(stage);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, first), STREAM_LEASE_APPLIED);
+	expect_claim(claim(stage, 4), 2, 1, 0);
+}
+
+static void leases_end_before_a_new_leader_has_read_their_records(void **state)
+{
+	struct stage *stage = *state;
+
+	stage->keys = 4;
+	order_by_key(stage);
+	append(stage, 4);
+	struct reply *claims[] = {claim(stage, 1), claim(stage, 1), claim(stage, 1), claim(stage, 1)};
+
+	stage->is_disk_stalled = true;
+	elect(stage);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, claims[0]), STREAM_LEASE_APPLIED);
+	assert_int_equal(report(stage, STREAM_LEASE_RELEASE, claims[1]), STREAM_LEASE_APPLIED);
+	assert_int_equal(report(stage, STREAM_LEASE_FAIL, claims[2]), STREAM_LEASE_APPLIED);
+	send_leases(stage, (struct stream_lease_request){STREAM_LEASE_FAIL, .failure.is_rejected = true}, claims[3], 1);
+	struct reply *delayed = claim(stage, 4);
+
+	assert_false(delayed->has_arrived);
+	run(stage, STREAM_CLAIM_WAIT_MAX);
+	assert_int_equal(delayed->answer.verdict, STREAM_LEASE_REPEATED);
+	stage->is_disk_stalled = false;
+	expect_claim(claim(stage, 4), 1, 1, 0);
+	expect_claim(claim(stage, 4), 2, 1, 1);
+	assert_int_equal(backlog_of(stage).blocked, 1);
+}
+
+static void an_ordered_rewind_waits_out_its_leases_across_an_election(void **state)
+{
+	struct stage *stage = *state;
+
+	order_by_key(stage);
+	append(stage, 2);
+	struct reply *dropped = claim(stage, 1);
+
+	operate(stage, OPERATION_REWIND);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, dropped), STREAM_LEASE_LOST);
+	expect_nothing(stage);
+	elect(stage);
+	run(stage, TTL - 1);
+	expect_nothing(stage);
+	run(stage, 1);
+	expect_claim(claim(stage, 2), 0, 2, 0);
+}
+
+static void a_new_group_waits_out_the_leases_of_a_deleted_one(void **state)
+{
+	struct stage *stage = *state;
+
+	order_by_key(stage);
+	append(stage, 1);
+	stage->claim.count = 1;
+	stage->claim.holder = stream_holder_new(99, 60000);
+	expect_claim(request(stage, (struct stream_lease_request){STREAM_LEASE_CLAIM, .claim = stage->claim}), 0, 1, 0);
+	stage->version = stage->proposed_version = 0;
+	report_commit(stage);
+	expect_nothing(stage);
+	run(stage, 59999);
+	expect_nothing(stage);
+	run(stage, 1);
+	expect_claim(claim(stage, 1), 0, 1, 0);
+}
+
+static void a_hold_stops_claims_but_no_results(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 2);
+	struct reply *first = claim(stage, 1);
+
+	operate(stage, OPERATION_PAUSE);
+	expect_nothing(stage);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, first), STREAM_LEASE_APPLIED);
+	stage->claim.wait = 3000;
+	struct reply *waiting = claim(stage, 1);
+
+	operate(stage, OPERATION_RESUME);
+	expect_claim(waiting, 1, 1, 0);
+}
+
+static void the_first_claim_creates_the_group(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 2);
+	leader_require_groups(stage->producer, stage->now, true, &stage->out);
+	assert_int_equal(claim(stage, 1)->answer.verdict, STREAM_LEASE_NO_GROUP);
+	leader_require_groups(stage->producer, stage->now, false, &stage->out);
+	stage->claim.start = CLAIM_FROM_END;
+	stage->is_log_stalled = true;
+	struct reply *first = claim(stage, 1);
+
+	assert_false(first->has_arrived);
+	stage->is_log_stalled = false;
+	run(stage, 0);
+	expect_claim(first, 0, 0, 0);
+	append(stage, 1);
+	elect(stage);
+	expect_claim(claim(stage, 5), 2, 1, 0);
+	order_by_key(stage);
+	assert_int_equal(claim(stage, 1)->answer.verdict, STREAM_LEASE_CONFLICT);
+}
+
+static void an_answer_has_a_limited_size(void **state)
+{
+	struct stage *stage = *state;
+
+	stage->record_size = 400 * KIB;
+	append(stage, 3);
+	expect_claim(claim(stage, 3), 0, 2, 0);
+}
+
+static void a_trim_ends_a_lease_only_if_the_leader_never_read_its_record(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 2);
+	struct reply *first = claim(stage, 1), *second = claim(stage, 1);
+
+	leader_trim(stage->producer, stage->now, 1, &stage->out);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, first), STREAM_LEASE_APPLIED);
+	elect(stage);
+	leader_trim(stage->producer, stage->now, 2, &stage->out);
+	assert_int_equal(report(stage, STREAM_LEASE_RENEW, second), STREAM_LEASE_LOST);
+	assert_int_equal(backlog_of(stage).lost, 1);
+}
+
+/* As version 0.8 stores it: the group has the epoch 5, and offset 0 is leased to a holder with the ttl 5000. */
+static void a_stored_lease_stays_readable(void **state)
+{
+	static const uint8_t stored[] = {0x8e, 3, 0x61, 'g', 0x40, 1, 1, 0, 5, 1, 0x48, 0, 3, 0x19, 0x13, 0x88, 0, 0, 4, 0x82,
+		0x83, 0, 0x40, 0, 0x40, 0x82, 0, 0, 0xf4, 0x40, 0x40};
+	struct stage *stage = *state;
+	struct buffer leases = {0};
+
+	append(stage, 1);
+	buffer_append(&stage->committed, bytes_of(stored, sizeof stored));
+	stage->version = 1;
+	elect(stage);
+	stream_lease_put(&leases, &(struct stream_lease){77, 5, 0, TTL});
+	struct reply *reply = request(stage, (struct stream_lease_request){STREAM_LEASE_ACK, .leases = buffer_bytes(&leases)});
+
+	assert_int_equal(reply->answer.count, 1);
+	assert_int_equal(reply->answer.items.data[0], STREAM_LEASE_APPLIED);
+	buffer_fini(&leases);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(answers_follow_a_commit_that_requests_share),
+		TEST(expiry_counts_an_attempt_and_release_does_not),
+		TEST(a_claim_waits_as_a_member_and_writes_nothing_when_it_ends),
+		TEST(a_cancelled_claim_costs_no_attempt),
+		TEST(a_resent_claim_leaves_its_records_until_it_is_replaced),
+		TEST(failures_halve_the_batch_and_only_one_lease_is_rejected),
+		TEST(a_record_that_always_expires_fails_alone),
+		TEST(an_election_restarts_a_lease_which_holds_only_its_key),
+		TEST(leases_end_before_a_new_leader_has_read_their_records),
+		TEST(an_ordered_rewind_waits_out_its_leases_across_an_election),
+		TEST(a_new_group_waits_out_the_leases_of_a_deleted_one),
+		TEST(a_hold_stops_claims_but_no_results),
+		TEST(the_first_claim_creates_the_group),
+		TEST(an_answer_has_a_limited_size),
+		TEST(a_trim_ends_a_lease_only_if_the_leader_never_read_its_record),
+		TEST(a_stored_lease_stays_readable),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -12,13 +12,18 @@
 
 #include <cmocka.h>
 
+#include "consensus/state/store_settings.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/rng.h"
 #include "stores/collections/change.h"
+#include "stores/collections/export.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/pqueue_wire.h"
+#include "stores/collections/sequence.h"
+#include "stores/collections/staging.h"
 #include "tests/sim/seed_runner.h"
 #include "core/wire/cbor.h"
 
@@ -43,17 +48,27 @@ enum counter {
 	TIMEOUTS,
 	SKIPPED,
 	SUSPECTS,
+	BACKOFFS,
+	REJECTIONS,
+	PAUSES,
+	EDITS,
+	HASTENED,
+	RESTORES,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
-	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes", "suspects"};
+	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes", "suspects",
+	"backoffs", "rejections", "pauses", "edits", "ended backoffs", "restores"};
 
 struct queued_job {
 	uint64_t revision;    /* the number of pushes, which is also in the value */
 	uint64_t succeeded;   /* the last revision whose command has succeeded */
 	uint64_t token;       /* of the last attempt */
+	msec not_before;      /* the end of its committed backoff */
+	bool is_stored;       /* it was pushed, and not acknowledged since */
 	bool has_failed;
+	bool has_error;       /* with has_failed */
 };
 
 struct job_attempt {   /* a command, its child processes and its guardian */
@@ -62,6 +77,7 @@ struct job_attempt {   /* a command, its child processes and its guardian */
 	uint64_t revision, token;
 	msec began_at, ends_at, stop_at;
 	enum job_exit how;
+	struct work_failure failure;
 	bool was_acknowledged;
 };
 
@@ -76,11 +92,21 @@ struct pool_worker {
 
 enum pool_message_kind { POOL_COMMAND, POOL_QUERY, POOL_ANSWER, POOL_CHANGE };
 
+/* What a request means for the model. */
+struct pool_intent {
+	enum { INTENT_OTHER, INTENT_CLAIM, INTENT_FAILURE } kind;
+	uint32_t limit;   /* of a claim: the worker's own; of a failure: the one in force */
+	uint8_t job;
+	uint64_t attempt;
+	struct work_failure failure;   /* only the size of its error counts */
+};
+
 struct pool_message {
 	enum pool_message_kind kind;
 	struct pool_worker *worker;
 	uint64_t link;
 	msec arrives_at;
+	struct pool_intent intent;
 	struct job_answer answer;
 	struct buffer bytes;
 };
@@ -94,6 +120,9 @@ struct pool_world {
 	msec due_at;               /* of job 0 in PHASE_DELAY */
 	struct rng rng;
 	msec now, leaderless_until;
+	msec upgraded_at;          /* the members have only the commands of 0.7 before */
+	struct store_settings edited;
+	bool is_on_hold;
 	struct state queue;
 	uint64_t position, last_id;
 	struct queued_job job[JOBS];
@@ -147,8 +176,28 @@ static struct pool_message *post(struct pool_world *world, struct pool_worker *w
 
 /* ---- the queue ---- */
 
-static void on_completed(struct pool_world *world, const struct queued_job *job)
+static bool is_upgraded(const struct pool_world *world)
 {
+	return world->now >= world->upgraded_at;
+}
+
+static void notify_workers(struct pool_world *world, struct bytes change)
+{
+	for (size_t i = 0; i < world->workers; i++)
+		if (world->worker[i].link != 0)
+			post(world, &world->worker[i], POOL_CHANGE, change);
+}
+
+static void on_claimed(struct pool_world *world, const struct queued_job *job)
+{
+	require(world, !world->is_on_hold, "a job was claimed during a pause");
+	require(world, world->now >= job->not_before, "a job was claimed before its due time");
+	require(world, !job->has_failed, "a failed job was claimed");
+}
+
+static void on_completed(struct pool_world *world, struct queued_job *job)
+{
+	job->is_stored = false;
 	world->count[COMPLETED]++;
 	require(world, job->succeeded == job->revision, "a job was removed although its latest value had not been processed");
 	for (size_t i = 0; i < world->workers; i++)
@@ -159,12 +208,18 @@ static void on_completed(struct pool_world *world, const struct queued_job *job)
 static void publish(struct pool_world *world, struct bytes encoded)
 {
 	struct change change;
-	enum error error = change_decode(encoded, &change);
 
-	ASSERT(error == OK);
+	if (change_decode(encoded, &change) != OK) {
+		ASSERT(bytes_equal(encoded, STATE_CHANGE_RESET));
+		notify_workers(world, bytes_of(NULL, 0));
+		return;
+	}
+	if (change.op == CHANGE_REMOVE)
+		on_claimed(world, &world->job[change.key.data[0]]);
 	if (change.op == CHANGE_DONE)
 		on_completed(world, &world->job[change.key.data[0]]);
 	world->job[change.key.data[0]].has_failed = change.op == CHANGE_FAILED;
+	world->job[change.key.data[0]].has_error = false;
 	require(world, world->phase != PHASE_BROKEN_WORKER || change.op != CHANGE_FAILED,
 		"a broken worker has used up a job's attempts");
 	if (world->phase == PHASE_DELAY && change.op == CHANGE_PUT)
@@ -172,9 +227,15 @@ static void publish(struct pool_world *world, struct bytes encoded)
 			world->now >= world->due_at && world->now <= msec_max(world->due_at, world->leaderless_until) + STEP,
 			"a delay did not end at its time");
 	world->count[DEAD_LETTERED] += change.op == CHANGE_FAILED;
-	for (size_t i = 0; i < world->workers && !change_is_outcome(change.op); i++)
-		if (world->worker[i].link != 0)
-			post(world, &world->worker[i], POOL_CHANGE, encoded);
+	if (!change_is_outcome(change.op))
+		notify_workers(world, encoded);
+}
+
+static void update_member(struct pool_world *world)
+{
+	world->queue.ops->set_time(world->queue.self, world->now);
+	world->queue.ops->set_group(world->queue.self,
+		&(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN, is_upgraded(world) ? SKILL_V0_8 : 0, NULL});
 }
 
 /* Replaces the command by its result. Returns the version of the answer. Members have different clocks. */
@@ -185,18 +246,22 @@ static uint64_t apply(struct pool_world *world, struct buffer *command)
 	struct state_proposer member = {.wall = PQUEUE_WALL_MIN + within(world, 60000),
 		.now = world->now,
 		.since_rival = MSEC_NEVER};
-	enum error error = world->queue.ops->prepare(world->queue.self, &member, buffer_bytes(command), &stamped);
-	struct bytes answer;
+	struct bytes answer, proposed;
+	enum error error;
 	struct cbor in;
 	uint64_t token;
 
+	update_member(world);
+	error = world->queue.ops->prepare(world->queue.self, &member, buffer_bytes(command), &stamped);
 	ASSERT(error == OK);
-	world->queue.ops->apply(world->queue.self, &moment, buffer_bytes(stamped.size > 0 ? &stamped : command), &result,
-		&changes);
-	cbor_init(&in, buffer_bytes(&changes));
-	for (size_t from = 0; from < changes.size; from = in.at) {
+	proposed = buffer_bytes(stamped.size > 0 ? &stamped : command);
+	require(world, is_upgraded(world) || !(world->queue.ops->needs(world->queue.self, proposed) & SKILL_V0_8),
+		"a new command was used before the end of the upgrade");
+	world->queue.ops->apply(world->queue.self, &moment, proposed, &result, &changes);
+	for (size_t from = 0; from < changes.size; from += in.at) {
+		cbor_init(&in, bytes_of(changes.data + from, changes.size - from));
 		cbor_skip(&in);
-		publish(world, bytes_of(changes.data + from, in.at - from));
+		publish(world, bytes_of(changes.data + from, in.at));
 	}
 	buffer_fini(&changes);
 	buffer_fini(&stamped);
@@ -216,6 +281,8 @@ static void push(struct pool_world *world, uint8_t job)
 
 	bytes_put_be64(value, ++world->job[job].revision);
 	world->job[job].has_failed = false;
+	world->job[job].is_stored = true;
+	world->job[job].not_before = 0;
 	pqueue_push(&command, &(struct pqueue_entry){bytes_of_text("1"), bytes_of(&job, 1), bytes_of(value, size)});
 	apply(world, &command);
 	buffer_fini(&command);
@@ -238,23 +305,239 @@ static void push_if_absent(struct pool_world *world, uint8_t job)
 	buffer_fini(&command);
 }
 
+/* ---- the operator ---- */
+
+/* Frees the command. The values of the result are not valid. */
+static struct result operate(struct pool_world *world, struct buffer *command)
+{
+	struct result result;
+	enum error error;
+
+	apply(world, command);
+	error = result_decode(buffer_bytes(command), &result);
+	ASSERT(error == OK);
+	buffer_fini(command);
+	return result;
+}
+
+static void set_pause(struct pool_world *world, bool is_on_hold)
+{
+	struct buffer command = {0};
+
+	(is_on_hold ? pqueue_pause : pqueue_resume)(&command);
+	world->is_on_hold = is_on_hold;
+	world->count[PAUSES] += is_on_hold;
+	(void)operate(world, &command);
+}
+
+static void edit(struct pool_world *world, struct retry_policy policy)
+{
+	const struct store_settings settings = {.named = (policy.attempts > 0 ? SETTING_BIT(SETTING_ATTEMPTS) : 0) |
+			(policy.backoff.first > 0 ? SETTING_BIT(SETTING_BACKOFF) : 0),
+		.attempts = policy.attempts,
+		.backoff = policy.backoff};
+
+	require(world, world->queue.ops->configure(world->queue.self, &settings), "a valid edit was rejected");
+	store_settings_apply(&world->edited, &settings);
+	world->count[EDITS]++;
+}
+
+static void edit_at_random(struct pool_world *world)
+{
+	msec first = 100 + (msec)rng_below(&world->rng, 8000);
+
+	if (rng_below(&world->rng, 2) == 0)
+		edit(world, (struct retry_policy){.backoff = {first, first * (msec)(1 + rng_below(&world->rng, 5))}});
+	else
+		edit(world,
+			(struct retry_policy){
+				.attempts = has_fault(world, 2) ? RETRY_UNLIMITED : 1 + rng_below(&world->rng, 4)});
+}
+
+static void retry_now(struct pool_world *world, uint8_t job)
+{
+	struct buffer keys = {0}, command = {0};
+
+	sequence_put(&keys, bytes_of(&job, 1));
+	pqueue_retry_now(&command, buffer_bytes(&keys));
+	buffer_fini(&keys);
+	if (operate(world, &command).count == 0) {
+		require(world, world->now >= world->job[job].not_before, "retry --now has skipped a job in its backoff");
+		return;
+	}
+	world->job[job].not_before = 0;
+	world->count[HASTENED]++;
+}
+
+/* Restores a backup of this moment. The queue refuses that while a job runs. */
+static void restore(struct pool_world *world)
+{
+	struct staging_upload upload = {.id = {{(uint8_t)world->position}}};
+	struct buffer command = {0}, answer = {0};
+	struct result part = {.count = 1};
+	void *view = NULL;
+
+	staging_begin(&command, &upload);
+	if (operate(world, &command).outcome != OUTCOME_DONE)
+		return;
+	for (uint64_t offset = 0; part.count > 0; offset += part.value[0].size) {
+		buffer_clear(&answer);
+		export_items(&command, offset);
+		ASSERT(world->queue.ops->read(&world->queue, &view, buffer_bytes(&command), &answer) == OK);
+		ASSERT(result_decode(buffer_bytes(&answer), &part) == OK);
+		buffer_clear(&command);
+		staging_part(&command, &upload, part.value[0]);
+		(void)operate(world, &command);
+	}
+	buffer_fini(&answer);
+	staging_commit(&command, &upload);
+	require(world, operate(world, &command).outcome == OUTCOME_DONE, "a restore has failed");
+	staging_end(&command, &upload);
+	(void)operate(world, &command);
+	for (size_t job = 0; job < JOBS; job++)
+		world->job[job].has_error = false;
+	world->count[RESTORES]++;
+}
+
+static void run_operator(struct pool_world *world)
+{
+	if (has_fault(world, world->is_on_hold ? 50 : 200))
+		restore(world);
+	if (!is_upgraded(world))
+		return;
+	if (world->is_on_hold ? world->now >= FAULTS_UNTIL || has_fault(world, 150) : has_fault(world, 500))
+		set_pause(world, !world->is_on_hold);
+	if (has_fault(world, 300))
+		edit_at_random(world);
+	if (has_fault(world, 50))
+		retry_now(world, (uint8_t)rng_below(&world->rng, JOBS));
+}
+
+/* ---- the leader ---- */
+
+/* The next leader has started from a snapshot, and has no timers. */
+static void replace_leader(struct pool_world *world)
+{
+	const struct state_ops *ops = world->queue.ops;
+	struct state next = collection_new(&shape);
+	struct id before = ops->hash(world->queue.self), after;
+	void *frozen = ops->freeze(world->queue.self);
+	struct buffer items = {0};
+	uint64_t cursor = 0;
+
+	while (ops->items(frozen, &cursor, 1 + rng_below(&world->rng, 100), &items))
+		continue;
+	ops->thaw(frozen);
+	ASSERT(ops->configure(next.self, &world->edited));
+	for (struct bytes rest = buffer_bytes(&items), item; sequence_next(&rest, &item);)
+		require(world, ops->restore(next.self, item) == OK, "a snapshot was rejected");
+	buffer_fini(&items);
+	after = ops->hash(next.self);
+	require(world, id_equal(&before, &after), "a snapshot has another hash");
+	ops->free(world->queue.self);
+	world->queue = next;
+}
+
+/* Frees the query. The result borrows from `answer`. */
+static struct result ask(struct pool_world *world, struct buffer *query, struct buffer *answer)
+{
+	struct result result;
+
+	buffer_clear(answer);
+	ASSERT(world->queue.ops->query(world->queue.self, buffer_bytes(query), answer) == OK);
+	ASSERT(result_decode(buffer_bytes(answer), &result) == OK);
+	buffer_fini(query);
+	return result;
+}
+
+static void check_jobs(struct pool_world *world)
+{
+	struct buffer query = {0}, answer = {0};
+	struct pqueue_status status;
+	struct bytes listed, item[7]; /* of a job in the list of errors */
+
+	for (uint8_t job = 0; job < JOBS; job++) {
+		pqueue_get_status(&query, bytes_of(&job, 1));
+		struct result found = ask(world, &query, &answer);
+
+		require(world, (found.outcome == OUTCOME_DONE) == world->job[job].is_stored,
+			"an unfinished or failed job has vanished, or a finished one is back");
+		require(world,
+			pqueue_status_read(&found, &status) &&
+				(status.phase == PQUEUE_HAS_FAILED) == world->job[job].has_failed,
+			"a job has the wrong state");
+	}
+	pqueue_list_errors(&query, NULL);
+	for (listed = ask(world, &query, &answer).value[0]; listed.size > 0;) {
+		for (size_t i = 0; i < sizeof item / sizeof *item; i++)
+			ASSERT(sequence_next(&listed, &item[i]));
+		require(world, (item[6].size > 0) == world->job[item[PART_KEY].data[0]].has_error, "a job has the wrong error");
+	}
+	buffer_fini(&answer);
+}
+
 /* The leader expires leases, an operator pushes failed jobs again, and a client adds or changes jobs. */
 static void run_queue(struct pool_world *world)
 {
 	struct buffer command = {0};
 
-	world->queue.ops->set_time(world->queue.self, world->now);
-	world->queue.ops->set_group(world->queue.self, &(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN, 0, NULL});
+	update_member(world);
 	while (world->queue.ops->due(world->queue.self, world->now, &command)) {
 		apply(world, &command);
 		buffer_clear(&command);
 	}
 	buffer_fini(&command);
+	run_operator(world);
+	if (has_fault(world, 10))
+		check_jobs(world);
 	for (uint8_t job = 0; job < JOBS; job++)
-		if (world->job[job].revision == 0 || world->job[job].has_failed || has_fault(world, 400))
+		if (world->job[job].revision == 0 || has_fault(world, 400) ||
+			(world->job[job].has_failed && (world->now >= FAULTS_UNTIL || has_fault(world, 60))))
 			push(world, job);
 		else if (world->job[job].succeeded != world->job[job].revision && has_fault(world, 800))
 			push_if_absent(world, job);
+}
+
+static void check_claim(struct pool_world *world, const struct pool_intent *claim, const struct result *result)
+{
+	uint64_t expected = claim->limit > 0 ? claim->limit : world->edited.attempts;
+	struct pqueue_terms terms;
+
+	if (result->values == 0 && !result->left_out)
+		return;
+	require(world, pqueue_terms_read(result, &terms) == is_upgraded(world), "a claim shows the wrong version");
+	require(world, !is_upgraded(world) || terms.attempts_max == (expected < PQUEUE_UNLIMITED ? expected : 0),
+		"a claim has the wrong limit");
+}
+
+static void commit_failure(struct pool_world *world, const struct pool_intent *intent)
+{
+	struct backoff_range range = world->edited.backoff.first > 0 ? world->edited.backoff : retry_policy_of_queues.backoff;
+	struct queued_job *job = &world->job[intent->job];
+	msec delay = range.first;
+
+	require(world,
+		job->has_failed == (intent->failure.is_rejected || (intent->limit > 0 && intent->attempt >= intent->limit)),
+		"a job has failed too early, or not at all");
+	for (uint64_t attempt = 1; attempt < intent->attempt; attempt++)
+		delay = msec_min(2 * delay, range.last);
+	if (!job->has_failed)
+		job->not_before = world->now + (intent->failure.delay != MSEC_NEVER ? intent->failure.delay : delay);
+	job->has_error = job->has_failed && intent->failure.error.size > 0;
+	world->count[job->has_failed ? REJECTIONS : BACKOFFS] += !job->has_failed || intent->failure.is_rejected;
+}
+
+/* The message has its result. */
+static void update_model(struct pool_world *world, const struct pool_message *request)
+{
+	struct result result;
+
+	if (result_decode(buffer_bytes(&request->bytes), &result) != OK || result.outcome != OUTCOME_DONE)
+		return;
+	if (request->intent.kind == INTENT_CLAIM)
+		check_claim(world, &request->intent, &result);
+	else if (request->intent.kind == INTENT_FAILURE)
+		commit_failure(world, &request->intent);
 }
 
 /* A request is executed even if its link has ended since. */
@@ -274,6 +557,7 @@ static void serve(struct pool_world *world, struct pool_message *request)
 		world->count[FETCHED]++;
 	} else {
 		answer.version = apply(world, &request->bytes);
+		update_model(world, request);
 		answer.reason = has_fault(world, 30) ? ERROR_INDETERMINATE : OK;
 	}
 	if (request->link == request->worker->link)
@@ -352,6 +636,18 @@ static void start_attempt(struct pool_world *world, struct pool_worker *worker, 
 		worker->attempt[number].ends_at = world->now;
 }
 
+static struct work_failure draw_failure(struct pool_world *world)
+{
+	struct work_failure failure = WORK_FAILURE(1);
+
+	failure.is_rejected = has_fault(world, 4);
+	if (has_fault(world, 3))
+		failure.delay = (msec)rng_below(&world->rng, 5) * 5000;
+	if (has_fault(world, 2))
+		failure.error = bytes_of_text("no such user");
+	return failure;
+}
+
 /* All processes ignore SIGTERM. The children of a successful command run until they are spared or killed. */
 static void run_guardian(struct pool_world *world, struct pool_worker *worker, struct job_attempt *attempt)
 {
@@ -367,6 +663,7 @@ static void run_guardian(struct pool_world *world, struct pool_worker *worker, s
 	} else if (exits && (is_broken(world, worker) || has_fault(world, 5))) {
 		trace(world, worker, "fails job", attempt->job);
 		attempt->how = has_fault(world, 4) ? JOB_EXIT_NOT_STARTED : JOB_EXIT_FAILURE;
+		attempt->failure = draw_failure(world);
 		attempt->phase = ATTEMPT_GONE;
 	} else if (exits) {
 		trace(world, worker, "finishes job", attempt->job);
@@ -382,8 +679,7 @@ static void supervise(struct pool_world *world, struct job_pool *pool, struct jo
 	if (slot->state == JOB_RUNNING && attempt->phase != ATTEMPT_RUNNING) {
 		bool timed_out = attempt->how == JOB_EXIT_LEASE_OVER && job_pool_has_timed_out(pool, world->now, slot);
 
-		job_pool_on_exit(pool, world->now, slot, timed_out ? JOB_EXIT_TIMEOUT : attempt->how,
-			&WORK_FAILURE(1));
+		job_pool_on_exit(pool, world->now, slot, timed_out ? JOB_EXIT_TIMEOUT : attempt->how, &attempt->failure);
 		require(world, !timed_out || slot->verdict == JOB_FAILED, "a timeout did not count as an attempt");
 		world->count[TIMEOUTS] += timed_out;
 	}
@@ -414,13 +710,13 @@ static void start_worker(struct pool_world *world, struct pool_worker *worker)
 
 	options.slots = options.jobs_max == 1 ? 1 : 1 + rng_below(&world->rng, SLOTS_MAX);
 	options.timeout = (msec)rng_below(&world->rng, 3) * 6000;
-	options.take.tries_max = (uint32_t)rng_below(&world->rng, 3);
+	options.take.tries_max = has_fault(world, 5) ? PQUEUE_UNLIMITED : (uint32_t)rng_below(&world->rng, 3);
 	if (world->phase == PHASE_BROKEN_WORKER)
 		options = (struct job_pool_options){.shape = shape,
 			.slots = is_broken(world, worker) ? SLOTS_MAX : 1,
 			.take.tries_max = 3};
 	else if (world->phase == PHASE_FATAL_JOB)
-		options.take.tries_max = 2;
+		options.take.tries_max = is_upgraded(world) ? 0 : 2;   /* see run_batch */
 	bytes_put_be64(options.take.holder.byte + 8, rng_next(&world->rng));
 	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
 	job_pool_init(&worker->pool, &options);
@@ -436,6 +732,16 @@ static void end_worker(struct pool_world *world, struct pool_worker *worker, enu
 	worker->link = 0;
 }
 
+static struct pool_intent intent_of(const struct job_pool *pool, const struct job_slot *slot)
+{
+	if (slot->state == JOB_CLAIMING)
+		return (struct pool_intent){.kind = INTENT_CLAIM, .limit = pool->options.take.tries_max};
+	if (slot->state != JOB_RETURNING || slot->verdict != JOB_FAILED)
+		return (struct pool_intent){.kind = INTENT_OTHER};
+	return (struct pool_intent){INTENT_FAILURE, slot->attempts_max, slot->part[PART_KEY].data[0], slot->attempt,
+		slot->failure};
+}
+
 static void send_request(struct pool_world *world, struct pool_worker *worker, struct job_slot *slot)
 {
 	struct buffer text = {0};
@@ -445,9 +751,13 @@ static void send_request(struct pool_world *world, struct pool_worker *worker, s
 	if (kind == JOB_REQUEST_NONE)
 		return;
 	trace(world, worker, "sends a request in state", slot->state);
-	if (ticket != 0)
-		post(world, worker, kind == JOB_REQUEST_QUERY ? POOL_QUERY : POOL_COMMAND, buffer_bytes(&text))
-			->answer.ticket = ticket;
+	if (ticket != 0) {
+		struct pool_message *request = post(world, worker, kind == JOB_REQUEST_QUERY ? POOL_QUERY : POOL_COMMAND,
+			buffer_bytes(&text));
+
+		request->answer.ticket = ticket;
+		request->intent = intent_of(&worker->pool, slot);
+	}
 	job_pool_sent(&worker->pool, world->now, slot, ticket);
 	buffer_fini(&text);
 }
@@ -493,6 +803,8 @@ static void inject_fault(struct pool_world *world, struct pool_worker *worker)
 		worker->slow_until = until;
 	} else if (draw == 8) {
 		world->leaderless_until = until;
+		if (has_fault(world, 2))
+			replace_leader(world);
 		world->queue.ops->idle(world->queue.self);
 	} else if (draw == 9) {
 		job_pool_drain(&worker->pool);
@@ -539,7 +851,7 @@ static bool is_settled(const struct pool_world *world)
 			if (pool->slot[n].state != JOB_FREE)
 				return false;
 	}
-	return world->queue.ops->count(world->queue.self) == 0;
+	return !world->is_on_hold && world->queue.ops->count(world->queue.self) == 0;
 }
 
 static void run_until_settled(struct pool_world *world)
@@ -564,6 +876,8 @@ static void run_batch(struct pool_world *world, enum pool_phase phase)
 		return;
 	world->phase = phase;
 	world->leaderless_until = 0;
+	if (is_upgraded(world))
+		edit(world, (struct retry_policy){2, retry_policy_of_queues.backoff});
 	for (size_t i = 0; i < world->workers; i++)
 		end_worker(world, &world->worker[i], EXITS);
 	if (phase == PHASE_FATAL_JOB)
@@ -603,6 +917,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	rng_init(&world->rng, seed);
 	world->queue = collection_new(&shape);
 	world->workers = 2 + rng_below(&world->rng, WORKERS_MAX - 1);
+	world->upgraded_at = rng_below(&world->rng, 5) == 0 ? MSEC_NEVER : within(world, FAULTS_UNTIL / 2);
 	world->count = count;
 	world->is_verbose = is_verbose;
 	run_until_settled(world);

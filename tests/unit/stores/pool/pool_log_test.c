@@ -9,7 +9,9 @@
 #include "stores/pool/pool_log.h"
 #include "stores/pool/pool_settings.h"
 
-#define PLACED (SETTING_BIT(SETTING_REPLICAS) | SETTING_BIT(SETTING_ON) | SETTING_BIT(SETTING_QUOTA))
+#define LOGGED \
+	(SETTING_BIT(SETTING_REPLICAS) | SETTING_BIT(SETTING_ON) | SETTING_BIT(SETTING_QUOTA) | \
+		SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF))
 
 /* The leader of a queue with three replicas in its log. The record says one, and that this host is leaving. */
 struct fixture {
@@ -37,7 +39,9 @@ static void prepare(struct fixture *fixture)
 		.status = {.has_history = true,
 			.leads = true,
 			.history = {{7}},
-			.log = {20, 10, {PLACED | SETTING_BIT(SETTING_CAPACITY), .replicas = 3, .tag = "eu", .capacity = 2},
+			.log = {20, 10,
+				{LOGGED | SETTING_BIT(SETTING_CAPACITY), .replicas = 3, .tag = "eu", .capacity = 2,
+					.attempts = 4, .backoff = {1000, 2000}},
 				true}},
 		.member = {MEMBER_IS_SOUND, MEMBER_IS_SOUND},
 		.predecessor = POOL_HOSTS_MAX,
@@ -60,7 +64,7 @@ static void the_leader_commits_the_higher_number_of_registry_and_placement(void 
 	assert_int_equal(step(&fixture), ACTION_ADD_SETTINGS);
 	struct store_settings missing = pool_log_missing(&fixture.input.status.log, &fixture.record, &fixture.stored);
 
-	assert_true(missing.named == PLACED && missing.replicas == 5);
+	assert_true(missing.named == LOGGED && missing.replicas == 5);
 	fixture.record.has_default_replicas = true;
 	missing = pool_log_missing(&fixture.input.status.log, &fixture.record, &fixture.stored);
 	assert_false(store_settings_has(&missing, SETTING_REPLICAS));
@@ -75,7 +79,7 @@ static void the_leader_skips_a_recorded_value_that_the_store_would_reject(void *
 	fixture.record.spec.quota = SETTING_QUOTA_MIN - 1;
 	assert_true(pool_spec_is_valid(&fixture.record.spec));
 	assert_int_equal(pool_log_missing(&(struct pool_log){0}, &fixture.record, &fixture.stored).named,
-		PLACED & ~SETTING_BIT(SETTING_QUOTA));
+		LOGGED & ~SETTING_BIT(SETTING_QUOTA));
 	fixture.input.status.log.settings.named &= ~SETTING_BIT(SETTING_QUOTA);
 	assert_int_equal(step(&fixture), ACTION_WRITE);
 }

@@ -5,8 +5,6 @@
 #include "core/wire/skill.h"
 #include "stores/collections/pqueue_control.h"
 
-#define POLL_EVERY 100 /* msec; a watcher gets no change when a failed job begins its backoff */
-
 /* *out borrows from the remote, and *version is that of the answer. */
 static int ask(struct remote *remote, enum client_request_kind kind, struct result *out, uint64_t *version)
 {
@@ -43,7 +41,7 @@ static int await_rest(struct remote *remote, const char *name, msec until)
 				pause.count, pause.count == 1 ? " is" : "s are");
 			return EXIT_DEADLINE;
 		}
-		remote_pause_until(remote, msec_min(remote_now(remote) + POLL_EVERY, until));
+		remote_pause_until(remote, msec_min(remote_now(remote) + PQUEUE_PAUSE_POLL, until));
 	}
 	return status;
 }

@@ -5,6 +5,8 @@
 
 #include "cmd/shared/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "core/wire/skill.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/sequence.h"
 
 #define PAGE_KEYS 4096
@@ -20,6 +22,11 @@ struct batch_task {
 static bool names_keys(const struct task *task)
 {
 	return task->request.member[API_KEY].name || task->request.member[API_KEYS].name;
+}
+
+static bool is_now(const struct task *task)
+{
+	return task->request.member[API_NOW].name != NULL;
 }
 
 static uint64_t count_distinct(struct bytes keys)
@@ -42,8 +49,12 @@ static void start(struct task *task)
 {
 	struct batch_task *batch = task->state;
 	const struct api_request *request = &task->request;
-	enum pages_list list = request->verb ? PAGES_READY : PAGES_FAILED;
+	enum pages_list list = request->verb ? PAGES_READY : is_now(task) ? PAGES_TAKEN : PAGES_FAILED;
 
+	if (is_now(task) && !channel_has_capabilities(task->user.channel, SKILL_V0_8)) {
+		task_fail(task, ERROR_OLDER_MEMBER);
+		return;
+	}
 	if (request->verb ? !api_operands_prefix(request, task_shape(task), &batch->prefix, &task->error)
 			  : !api_operands_keys(request, task_shape(task), &batch->keys, &task->error)) {
 		task_finish(task);
@@ -66,15 +77,17 @@ static void step(struct task *task)
 	struct batch_task *batch = task->state;
 
 	if (batch->keys.size > 0) {
-		(task->request.verb ? task->request.verb->part : pqueue_retry)(&task->command, buffer_bytes(&batch->keys));
+		if (task->request.verb)
+			task->request.verb->part(&task->command, buffer_bytes(&batch->keys));
+		else
+			(is_now(task) ? pqueue_retry_now : pqueue_retry)(&task->command, buffer_bytes(&batch->keys));
 		buffer_clear(&batch->keys);
 		task_propose(task);
 	} else if (!names_keys(task) && pages_ask(&batch->pages, &task->command)) {
 		task_query(task, SNAPSHOT_NONE);
 	} else if (batch->changed < batch->named) {
-		api_fail(&task->error, 404, "not-found",
-			"requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not failed jobs", batch->changed,
-			batch->named);
+		api_fail(&task->error, 404, "not-found", "requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not %s",
+			batch->changed, batch->named, is_now(task) ? "waiting for their next attempt" : "failed jobs");
 		task_finish(task);
 	} else {
 		task_put_count(task, batch->changed);

@@ -3,11 +3,14 @@
  *
  * An empty claim is a log entry too, so of the requests that wait for one queue, only the first reacts to a new job.
  * This handler also completes a `take` whose job is too large for the result of a command.
- * A claim has the default length, so handler_job.c completes one with `ttl` by renewing it.
+ * A claim has the default length, so handler_job.c completes one with `ttl` by renewing it. handler_claim_more.c
+ * completes one with `count`.
  */
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/lease/lease_holder.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "core/base/minmax.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/jobs/job_pool.h"
 
 #define TICKET 1 /* the channel matches answers to calls */
@@ -25,20 +28,31 @@ static bool is_take(const struct task *task)
 	return task->request.action != API_DO_CLAIM;
 }
 
+static bool wants_several(const struct task *task)
+{
+	return task->request.member[API_CLAIM_COUNT].name != NULL;
+}
+
 static void start(struct task *task)
 {
 	struct claim_task *claim = task->state;
 	const struct api_value *member = task->request.member;
+	struct retry_policy own = {.attempts = member[API_RETRY].number + 1};
 
+	if (!member[API_RETRY].name && !api_settings_read_retry(member, &own, &task->error)) {
+		task_finish(task);
+		return;
+	}
 	lease_holder_init(&claim->holder, task->runner->channels.catalog->common.host_name);
 	job_pool_init(&claim->pool,
 		&(struct job_pool_options){.shape = *task_shape(task),
 			.slots = 1,
 			.last_key = is_take(task),
+			.rejects = wants_several(task), /* it needs the same version */
 			.take = {.holder = claim->holder.id,
 				.host = bytes_of_text(claim->holder.host),
 				.highest = member[API_MAX].number,
-				.tries_max = member[API_RETRY].name ? (uint32_t)member[API_RETRY].number + 1 : 0}});
+				.tries_max = (uint32_t)u64_min(own.attempts, PQUEUE_UNLIMITED)}});
 }
 
 static void deliver(struct task *task, const struct job_slot *slot)
@@ -53,9 +67,9 @@ static void deliver(struct task *task, const struct job_slot *slot)
 		buffer_append(&task->handle_storage, part[PART_KEY]);
 		task->handle = (struct api_handle){slot->holder, slot->version, slot->attempt,
 			buffer_bytes(&task->handle_storage), task->handle.length};
-		if (task->handle.length > 0) {
+		if (task->handle.length > 0 || wants_several(task)) {
 			task_extend(task);
-			task_hand_over(task, &handler_job);
+			task_hand_over(task, wants_several(task) ? &handler_claim_more : &handler_job);
 			return;
 		}
 		task_put_lease(task, &task->handle, slot->timing.renewed_at + JOB_LEASE_VALID);
@@ -143,6 +157,10 @@ static void step(struct task *task)
 		job_pool_on_swept(slot);
 	if (task_is_unwanted(task))
 		give_up(task, pool);
+	if (slot->state == JOB_WAITING && pool->phase == JOB_POOL_WORKING && wants_several(task)) {
+		deliver(task, slot); /* the next command is also the renewal that a limit requires */
+		return;
+	}
 	if (job_pool_start(pool, now, slot) && is_take(task))
 		job_pool_on_exit(pool, now, slot, JOB_EXIT_SUCCESS, NULL);
 	if (slot->state == JOB_RUNNING)

@@ -1,5 +1,5 @@
 /*
- * handler_job.c - `renew`, `ack` and `fail` for the lease of a job. Each is one command of collections/lease.h.
+ * handler_job.c - `renew`, `ack`, `fail` and `release` for the lease of a job. Each is one command of collections/lease.h.
  *
  * It also sets the length of a new claim, whose job handler_claim.c has left as an open object in the output.
  */
@@ -13,11 +13,20 @@ struct job_task {
 	msec sent_at;
 };
 
+static bool needs_new_command(const struct api_value *member)
+{
+	return member[API_LEASES].name || member[API_ERROR].name || member[API_RETRY_DELAY].name || member[API_REJECT].name;
+}
+
 static void step(struct task *task)
 {
 	const struct api_handle *lease = &task->handle;
 	const struct api_value *status = &task->request.member[API_STATUS];
 
+	if (needs_new_command(task->request.member)) {
+		task_hand_over(task, &handler_job_leases);
+		return;
+	}
 	((struct job_task *)task->state)->sent_at = task_now(task);
 	if (task->request.action == API_DO_CLAIM)
 		pqueue_renew_for(&task->command, lease->bytes, &lease->id, lease_span(lease->length));
@@ -25,6 +34,8 @@ static void step(struct task *task)
 		lease_renew(&task->command, lease->bytes, &lease->id);
 	else if (task->request.action == API_DO_ACK)
 		lease_end(&task->command, lease->bytes, &lease->id);
+	else if (task->request.action == API_DO_RELEASE_JOB)
+		lease_requeue(&task->command, lease->bytes, &lease->id, 0, true);
 	else if (status->name)
 		lease_fail(&task->command, lease->bytes, &lease->id, job_backoff(lease->count), (uint8_t)status->number);
 	else
@@ -55,7 +66,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		api_fail(&task->error, 410, "lost",
 			"the lease has ended: it expired, or its job was finished, changed or removed%s",
 			task->request.action == API_DO_RENEW_JOB && task->handle.length > 0
-				? "; stop the work, and then call fail to free the key"
+				? "; stop the work, and then call release to free the key"
 				: "");
 	} else if (task->request.action == API_DO_RENEW_JOB) {
 		json_put_open(&task->output, NULL, '{');

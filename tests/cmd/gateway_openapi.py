@@ -160,6 +160,16 @@ def use_queue(call: Gateway) -> None:
     assert call("pqueue retry", keys=["a", "a"]) == {"count": 1}
     call("pqueue retry", 404, key="a")
     assert call("pqueue retry", all=True) == {"count": 1}
+    leases = [job["lease"] for job in call("pqueue claim", count=2, attempts=9)["found"]]
+    assert len(call("pqueue renew", leases=leases)["found"]) == 2
+    assert call("pqueue len", running=True) == {"count": 2}
+    call("pqueue fail", lease=leases[0], error="no such user", delay=600)
+    assert len(call("pqueue ls", delayed=True)) == 1
+    assert call("pqueue release", 410, leases=leases)["found"] == [{"index": 0}]
+    call("pqueue pause", wait=5)
+    assert call("pqueue retry", all=True, now=True) == {"count": 1}
+    call("pqueue resume")
+    call("pqueue release", lease=call("pqueue claim")["lease"])
     call("pqueue ack", lease=call("pqueue claim")["lease"])
     call("pqueue take")
     call("pqueue push", priority=9, key="c", value="final")

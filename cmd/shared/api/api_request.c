@@ -154,6 +154,8 @@ static bool check_combinations(const struct api_request *request, struct api_for
 	static const enum api_member conflicts[][2] = {{API_KEY, API_PREFIX}, {API_DELETE, API_TTL}, {API_KEYS, API_TTL},
 		{API_KEYS, API_PREFIX}, {API_IF_REVISION, API_PREFIX}, {API_KEY, API_ALL}, {API_KEYS, API_ALL},
 		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}, {API_AS, API_PUBLISHER},
+		{API_RUNNING, API_DELAYED}, {API_RUNNING, API_TAKEN}, {API_RUNNING, API_FAILED}, {API_RUNNING, API_DESC},
+		{API_DELAYED, API_TAKEN}, {API_DELAYED, API_FAILED}, {API_DELAYED, API_DESC}, {API_RETRY, API_ATTEMPTS},
 		{API_REPLACE, API_IF_ABSENT}, {API_EVICT, API_NO_EVICT}};
 	const struct api_value *member = request->member;
 	const struct verb *verb = request->verb;
@@ -241,8 +243,11 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 	if (api_admin_has_action(out->action))
 		return read_for_stream(out, error) && api_admin_read(out, error);
 	drop_nulls(out);
-	if (out->member[API_TAKEN].name || out->member[API_FAILED].name)
+	if (out->member[API_TAKEN].name || out->member[API_FAILED].name || out->member[API_RUNNING].name ||
+		out->member[API_DELAYED].name)
 		out->action = API_DO_LIST_JOBS;
+	else if (out->verb && out->member[API_WAIT].number > 0)
+		out->action = API_DO_PAUSE_JOBS;
 	else if (out->writes && out->member[API_PREFIX].name && out->kind != API_STREAM)
 		out->action = API_DO_BATCH;
 	return check_combinations(out, form, error) && (out->kind != API_STREAM || read_for_stream(out, error));

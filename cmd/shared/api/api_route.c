@@ -8,6 +8,7 @@
 #include "cmd/shared/api/api_settings.h"
 #include "cmd/shared/options/options.h"
 #include "mesh/discovery/group_name.h"
+#include "stores/collections/pqueue_control.h"
 
 #define ROUTES_MAX 40 /* of one kind */
 #define WATCH_OPTIONS (API_BIT(API_INITIAL) | API_BIT(API_CURSOR))
@@ -44,14 +45,18 @@ static const struct api_extra {
 	{"pqueue", "watch", API_DO_WATCH, API_GIVES_CHANGES, {0, WATCH_OPTIONS | FILTERS | API_BIT(API_OUTCOMES)},
 		WATCH_SUMMARY},
 	{"pqueue", API_ADD_RAW, API_DO_VERB, API_GIVES_PUSH, {0, 0}, "Add the body as one job."},
-	{"pqueue", "claim", API_DO_CLAIM, API_GIVES_CLAIM, {0, LEASE_OPTIONS | API_BIT(API_MAX) | API_BIT(API_RETRY)},
-		"Take a job under a lease."},
-	{"pqueue", "renew", API_DO_RENEW_JOB, API_GIVES_LEASE, {API_BIT(API_LEASE), 0}, RENEW_SUMMARY},
-	{"pqueue", "ack", API_DO_ACK, API_GIVES_DONE, {API_BIT(API_LEASE), 0}, "Remove a claimed job."},
-	{"pqueue", "fail", API_DO_FAIL, API_GIVES_DONE, {API_BIT(API_LEASE), API_BIT(API_STATUS)},
-		"Return a claimed job, and count the attempt."},
-	{"pqueue", "retry", API_DO_BATCH, API_GIVES_COUNT, {0, API_BIT(API_KEY) | API_BIT(API_KEYS) | API_BIT(API_ALL)},
-		"Requeue failed jobs."},
+	{"pqueue", "claim", API_DO_CLAIM, API_GIVES_CLAIM,
+		{0, LEASE_OPTIONS | API_BIT(API_MAX) | API_BIT(API_RETRY) | API_BIT(API_ATTEMPTS) | API_BIT(API_CLAIM_COUNT)},
+		"Take jobs under leases."},
+	{"pqueue", "renew", API_DO_RENEW_JOB, API_GIVES_JOB_LEASE, {0, ANY_LEASES}, RENEW_SUMMARY},
+	{"pqueue", "ack", API_DO_ACK, API_GIVES_DONE, {0, ANY_LEASES}, "Remove claimed jobs."},
+	{"pqueue", "fail", API_DO_FAIL, API_GIVES_DONE, {0, ANY_LEASES | FAILURE_OPTIONS},
+		"Return claimed jobs, and count the attempt."},
+	{"pqueue", "release", API_DO_RELEASE_JOB, API_GIVES_DONE, {0, ANY_LEASES},
+		"Return claimed jobs, and count no attempt."},
+	{"pqueue", "retry", API_DO_BATCH, API_GIVES_COUNT,
+		{0, API_BIT(API_KEY) | API_BIT(API_KEYS) | API_BIT(API_ALL) | API_BIT(API_NOW)},
+		"Requeue failed jobs, or end the backoff of waiting ones."},
 	{"lock", "acquire", API_DO_ACQUIRE, API_GIVES_LEASE, {0, LEASE_OPTIONS}, "Take the lock under a lease."},
 	{"lock", "renew", API_DO_RENEW_LOCK, API_GIVES_LEASE, {API_BIT(API_LEASE), 0}, RENEW_SUMMARY},
 	{"lock", "release", API_DO_RELEASE, API_GIVES_DONE, {API_BIT(API_LEASE), 0}, "Release the lock."},
@@ -119,6 +124,8 @@ static const char *const option_of[API_MEMBERS] = {
 	[API_DESC] = "desc",
 	[API_TAKEN] = "taken",
 	[API_FAILED] = "failed",
+	[API_RUNNING] = "running",
+	[API_DELAYED] = "delayed",
 	[API_IF_REVISION] = "if-revision",
 	[API_REVISIONS] = "revisions",
 };
@@ -159,6 +166,8 @@ static struct api_form form_of(const struct verb *verb)
 	for (unsigned member = 0; member < API_MEMBERS; member++)
 		if (option_of[member] && options_has_word(verb->row.options, option_of[member]))
 			form.optional |= API_BIT(member);
+	if (verb->bare == pqueue_pause)
+		form.optional |= API_BIT(API_WAIT);
 	return form;
 }
 

@@ -18,7 +18,7 @@ enum api_action {
 	API_DO_VERB, /* a verb of verbs.h, unless another action applies */
 	API_DO_LIST,
 	API_DO_UPDATE,
-	API_DO_LIST_JOBS, /* `ls` or `len` of taken or failed jobs */
+	API_DO_LIST_JOBS, /* `ls` or `len` of jobs that are not ready */
 	API_DO_BATCH, /* `retry`, or a removal by prefix */
 	API_DO_TXN,
 	API_DO_WATCH,
@@ -26,6 +26,8 @@ enum api_action {
 	API_DO_RENEW_JOB,
 	API_DO_ACK,
 	API_DO_FAIL,
+	API_DO_RELEASE_JOB,
+	API_DO_PAUSE_JOBS, /* `pause` of a queue with `wait` */
 	API_DO_ACQUIRE,
 	API_DO_RENEW_LOCK,
 	API_DO_RELEASE,
@@ -65,7 +67,8 @@ enum api_answer {
 	API_GIVES_PUSH,
 	API_GIVES_CLAIM,
 	API_GIVES_LEASE,
-	API_GIVES_RECORD_CLAIM, /* this and the next: one object, or with `count` or `leases` several */
+	API_GIVES_JOB_LEASE, /* this, the next two and API_GIVES_CLAIM: one object, or with `count` or `leases` several */
+	API_GIVES_RECORD_CLAIM,
 	API_GIVES_RECORD_LEASE,
 	API_GIVES_APPEND,
 	API_GIVES_INFO,

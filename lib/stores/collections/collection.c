@@ -315,7 +315,7 @@ static uint64_t needs(const void *self, struct bytes command)
 		return 0;
 	if (revision_command(op) != NULL)
 		return SKILL_GATE;
-	if (op >= JOB_GOVERNED && op <= JOB_RESUME)
+	if (op >= JOB_GOVERNED && op <= JOB_SETTLE)
 		return SKILL_V0_8;
 	return (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
 }

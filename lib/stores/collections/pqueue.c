@@ -518,9 +518,9 @@ command_function *pqueue_job_command(uint64_t op)
 {
 	static command_function *const job_commands[] = {pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails,
 		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses, pqueue_renews_for, control_governs,
-		pqueue_fails_with, pqueue_retries_now, control_pauses, control_resumes};
+		pqueue_fails_with, pqueue_retries_now, control_pauses, control_resumes, pqueue_claims_more, pqueue_settles};
 
-	return op >= JOB_STAMP && op <= JOB_RESUME ? job_commands[op - JOB_STAMP] : NULL;
+	return op >= JOB_STAMP && op <= JOB_SETTLE ? job_commands[op - JOB_STAMP] : NULL;
 }
 
 /* ---- queries ---- */

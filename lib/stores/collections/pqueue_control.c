@@ -13,6 +13,7 @@
 #include "consensus/state/store_settings.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_internal.h"
+#include "stores/collections/sequence.h"
 
 #define BACKOFF_BITS 32 /* the revision of a claim's result has the limit above the backoff */
 #define PHASE_BITS 8 /* the count of a status has the time above the phase */
@@ -34,19 +35,24 @@ bool pqueue_terms_read(const struct result *result, struct pqueue_terms *out)
 	return out->backoff > 0 && out->backoff <= RETRY_DELAY_MAX;
 }
 
-/* [key, holder, status + 1, is rejected, delay + 1, error]; a 0 stands for no status and for the policy's delay. */
-void pqueue_fail_with(struct buffer *out, struct bytes key, const struct id *holder, const struct work_failure *failure)
+/* status + 1, is rejected, delay + 1, error; a 0 stands for no status and for the policy's delay. */
+static void put_failure(struct buffer *out, const struct work_failure *failure, size_t other_bytes)
 {
 	struct bytes error = work_error_cut(failure->error);
 	msec delay = failure->delay == MSEC_NEVER ? -1 : msec_min(msec_max(failure->delay, 0), RETRY_DELAY_MAX);
 
-	command_head(out, JOB_FAIL_WITH, 6);
-	cbor_put_bytes(out, key);
-	cbor_put_id(out, holder);
 	cbor_put_uint(out, failure->status < 0 ? 0 : (uint8_t)failure->status + 1U);
 	cbor_put_bool(out, failure->is_rejected);
 	cbor_put_uint(out, (uint64_t)(delay + 1));
-	cbor_put_bytes(out, key.size + error.size <= COLLECTION_ENTRY_MAX ? error : bytes_of(NULL, 0));
+	cbor_put_bytes(out, other_bytes + error.size <= COLLECTION_ENTRY_MAX ? error : bytes_of(NULL, 0));
+}
+
+void pqueue_fail_with(struct buffer *out, struct bytes key, const struct id *holder, const struct work_failure *failure)
+{
+	command_head(out, JOB_FAIL_WITH, 6);
+	cbor_put_bytes(out, key);
+	cbor_put_id(out, holder);
+	put_failure(out, failure, key.size);
 }
 
 struct work_failure control_read_failure(struct cbor *in)
@@ -66,6 +72,68 @@ struct work_failure control_read_failure(struct cbor *in)
 void pqueue_retry_now(struct buffer *out, struct bytes keys)
 {
 	command_with_bytes(out, JOB_RETRY_NOW, keys);
+}
+
+void pqueue_claim_more(struct buffer *out, const struct pqueue_more *more)
+{
+	command_head(out, JOB_CLAIM_MORE, 5);
+	cbor_put_bytes(out, more->key);
+	cbor_put_id(out, &more->holder);
+	cbor_put_bool(out, more->highest);
+	cbor_put_uint(out, more->count);
+	cbor_put_uint(out, more->span);
+}
+
+/* A job is four items of a sequence: its parts, and then the attempt and the token with 8 bytes each. */
+void control_put_claimed(struct buffer *jobs, const struct parts *parts, uint64_t attempt, uint64_t token)
+{
+	uint8_t numbers[2 * sizeof(uint64_t)];
+
+	bytes_put_be64(numbers, attempt);
+	bytes_put_be64(numbers + sizeof attempt, token);
+	for (unsigned part = 0; part < PARTS; part++)
+		sequence_put(jobs, parts->part[part]);
+	sequence_put(jobs, bytes_of(numbers, sizeof numbers));
+}
+
+bool pqueue_claimed_next(struct bytes *rest, struct pqueue_claimed *out)
+{
+	struct bytes numbers;
+
+	for (unsigned part = 0; part < PARTS; part++)
+		if (!sequence_next(rest, &out->part[part]))
+			return false;
+	if (!sequence_next(rest, &numbers) || numbers.size != 2 * sizeof(uint64_t))
+		return false;
+	out->attempt = bytes_get_be64(numbers.data);
+	out->token = bytes_get_be64(numbers.data + sizeof(uint64_t));
+	return true;
+}
+
+void pqueue_lease_put(struct buffer *leases, struct bytes key, const struct id *holder)
+{
+	sequence_put(leases, key);
+	sequence_put(leases, bytes_of(holder->byte, ID_SIZE));
+}
+
+bool control_next_lease(struct bytes *rest, struct bytes *key, struct id *holder)
+{
+	struct bytes after = *rest, id;
+
+	if (!sequence_next(&after, key) || !sequence_next(&after, &id) || id.size != ID_SIZE)
+		return false;
+	(void)bytes_move_to(&id, holder->byte);
+	*rest = after;
+	return true;
+}
+
+void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct bytes leases,
+	const struct work_failure *failure)
+{
+	command_head(out, JOB_SETTLE, 6);
+	cbor_put_uint(out, settlement);
+	cbor_put_bytes(out, leases);
+	put_failure(out, failure, leases.size);
 }
 
 void pqueue_pause(struct buffer *out)
@@ -121,6 +189,11 @@ struct retry_policy control_own_policy(const struct collection *self)
 struct retry_policy control_policy(const struct collection *self, struct retry_policy fallback)
 {
 	return retry_policy_merge(self->policy, retry_policy_merge(fallback, retry_policy_of_queues));
+}
+
+struct retry_policy control_policy_of(const struct call *call)
+{
+	return call->policy != NULL ? *call->policy : control_policy(call->self, (struct retry_policy){0});
 }
 
 uint32_t control_limit(const struct retry_policy *policy, uint32_t requested)

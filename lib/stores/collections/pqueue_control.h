@@ -15,6 +15,7 @@
 
 #include "core/base/id.h"
 #include "core/work/retry_policy.h"
+#include "stores/collections/collection.h"
 #include "stores/collections/result.h"
 
 #define PQUEUE_UNLIMITED UINT32_MAX /* as lease_take.tries_max */
@@ -41,7 +42,42 @@ void pqueue_fail_with(struct buffer *out, struct bytes key, const struct id *hol
  */
 void pqueue_retry_now(struct buffer *out, struct bytes keys);
 
+/* ---- several jobs in one command ---- */
+
+struct pqueue_more {
+	struct bytes key; /* of a job that the holder has claimed */
+	struct id holder;
+	bool highest;
+	uint64_t count; /* the size of the batch, including that job; at most BATCH_HELD_MAX */
+	uint32_t span; /* msec, as for pqueue_renew_for */
+};
+
+/*
+ * Renews a claim, and claims the next jobs for the same holder, as far as batch_rule.h allows and they fit the result. Their
+ * attempts count as started. DONE with one value, for pqueue_claimed_next. NOTHING: the claim is revoked or has ended.
+ */
+void pqueue_claim_more(struct buffer *out, const struct pqueue_more *more);
+
+struct pqueue_claimed {
+	struct bytes part[PARTS]; /* borrowed, and unchecked */
+	uint64_t attempt, token;
+};
+
+bool pqueue_claimed_next(struct bytes *rest, struct pqueue_claimed *out); /* false: at the end, or the rest is malformed */
+
+enum pqueue_settlement { PQUEUE_RENEWS, PQUEUE_ACKNOWLEDGES, PQUEUE_FAILS, PQUEUE_RELEASES };
+
+void pqueue_lease_put(struct buffer *leases, struct bytes key, const struct id *holder); /* for pqueue_settle */
+/*
+ * Renews or ends up to BATCH_HELD_MAX leases; only PQUEUE_FAILS uses the failure. Any but PQUEUE_RENEWS also ends a revoked claim.
+ * DONE with one value, which has a byte for each lease: 1 if it held, and otherwise 0. count: those that held.
+ */
+void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct bytes leases,
+	const struct work_failure *failure);
+
 /* ---- the pause ---- */
+
+#define PQUEUE_PAUSE_POLL 100 /* msec between two pqueue_get_pause, because the start of a backoff is no change */
 
 /*
  * During a pause, claims and takes find no job. NOTHING: the queue was in that state already. To wake waiting workers, the end of

@@ -47,7 +47,10 @@ void pqueue_renew_for(struct buffer *out, struct bytes key, const struct id *hol
 
 void pqueue_applies_gated(struct call *call)
 {
-	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes, .is_gated = true,
+	struct call inner = {.self = call->self,
+		.result = call->result,
+		.changes = call->changes,
+		.is_gated = true,
 		.policy = call->policy};
 	uint64_t wall = cbor_uint_up_to(&call->in, PQUEUE_WALL_MAX), op = command_open(&inner.in, cbor_bytes(&call->in));
 
@@ -75,7 +78,7 @@ void pqueue_dismisses(struct call *call)
 /* Returns whether the queue's retry policy applies to the command; see pqueue_control.h. */
 static bool is_governed(const struct collection *queue, uint64_t op)
 {
-	return op == JOB_FAIL_WITH ||
+	return pqueue_needs_policy(op) ||
 		((queue->group.capabilities & SKILL_V0_8) && (op == HOLD_CLAIM || op == JOB_FAIL || op == HOLD_BACK));
 }
 

@@ -14,6 +14,7 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 query_function pqueue_query_failures, pqueue_query_errors;
 command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
 command_function pqueue_applies_gated, pqueue_dismisses, pqueue_renews_for, pqueue_fails_with, pqueue_retries_now;
+command_function pqueue_claims_more, pqueue_settles;
 bool pqueue_awaits_retry(const struct collection *self, struct bytes key);             /* after a failed attempt */
 bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes command);
 
@@ -33,9 +34,12 @@ query_function control_query_status, control_query_pause;
 void control_begin(struct collection *self);                              /* ends QUEUE_UNGOVERNED */
 struct retry_policy control_own_policy(const struct collection *self);    /* of this member; a default is unset */
 struct retry_policy control_policy(const struct collection *self, struct retry_policy fallback);   /* in force, and complete */
+struct retry_policy control_policy_of(const struct call *call);           /* also if there was no room for a wrapper */
 uint32_t control_limit(const struct retry_policy *policy, uint32_t requested);                     /* for lease.tries_max */
 uint64_t control_terms(const struct retry_policy *policy, const struct lease *lease);              /* for result.revision */
 struct work_failure control_read_failure(struct cbor *in);                /* the last arguments of pqueue_fail_with */
+void control_put_claimed(struct buffer *jobs, const struct parts *parts, uint64_t attempt, uint64_t token);
+bool control_next_lease(struct bytes *rest, struct bytes *key, struct id *holder);       /* false: *rest is unchanged */
 uint64_t control_available(const struct collection *self);                /* the ready jobs, but 0 during a pause */
 void control_count_finished(struct collection *self);
 void control_set_error(struct collection *self, struct bytes key, struct bytes error);   /* empty: removes it */
@@ -53,6 +57,7 @@ void waits_remove(struct collection *self, uint32_t second);
 msec waits_longest(const struct collection *self);
 
 uint64_t pqueue_next_serial(struct collection *self);   /* advances the counter of pqueue_stamp.h */
+bool pqueue_needs_policy(uint64_t op);                  /* whether its stamp is valid only inside pqueue_governed */
 bool pqueue_is_push(uint64_t op);                       /* whether pqueue_push_with can wrap it */
 /* Reads a job of pqueue_job_put. Returns false at the end, or if the rest is malformed; walk->broken tells which. */
 bool pqueue_walk_job(struct walk *walk, struct parts *parts, struct pqueue_job_state *state);

@@ -17,10 +17,13 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_internal.h"
 
+#include "core/work/batch_rule.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/sequence.h"
 
 #define LISTED_MAX (COLLECTION_ANSWER_MAX - 24u)     /* bytes of listed jobs that fit an answer */
-#define SPAN_CLAIM_EXPIRED UINT32_MAX                /* marks a FAILED lease, whose span is otherwise unused */
+#define CLAIMED_EXTRA 96u /* bytes of a result and of a claimed job in it beside its parts, at most */
+#define SPAN_CLAIM_EXPIRED UINT32_MAX /* marks a FAILED lease, whose span is otherwise unused */
 
 /* Returns the lowest job, or else the first or last by key of those with the highest priority. */
 static const struct tree_entry *next_job(const struct collection *self, bool highest, bool last_key)
@@ -54,10 +57,26 @@ static const struct tree_entry *next_new_job(const struct collection *self, bool
 	return NULL;
 }
 
+static uint32_t next_try(const struct collection *self, struct bytes key)
+{
+	struct lease before;
+
+	return hold_find(self, key, &before) ? before.tries + (before.tries < UINT32_MAX) : 1;
+}
+
+/* Takes a ready job out of the queue. */
+static void grant(struct call *call, const struct parts *parts, const struct lease *lease)
+{
+	struct parts key = parts_of_key(parts->part[PART_KEY]);
+
+	pqueue_leave(call->self, parts);
+	hold_set(call->self, parts->part[PART_KEY], lease);
+	call_changed(call, CHANGE_REMOVE, &key);
+}
+
 static void begin_lease(struct call *call, enum lease_form form)
 {
-	struct lease lease = {.state = LEASE_ACTIVE, .form = form, .span = LEASE_DURATION, .holder = cbor_id(&call->in)},
-		     before;
+	struct lease lease = {.state = LEASE_ACTIVE, .form = form, .span = LEASE_DURATION, .holder = cbor_id(&call->in)};
 	bool highest = cbor_bool(&call->in);
 	uint64_t tries_max = cbor_uint_up_to(&call->in, UINT32_MAX);
 	const struct tree_entry *entry;
@@ -80,7 +99,7 @@ static void begin_lease(struct call *call, enum lease_form form)
 		return;
 	}
 	parts = pqueue_parts(entry);
-	lease.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + (before.tries < UINT32_MAX) : 1;
+	lease.tries = next_try(call->self, parts.part[PART_KEY]);
 	lease.tries_max = call->policy != NULL ? control_limit(call->policy, (uint32_t)tries_max) : (uint32_t)tries_max;
 	result = pqueue_found(entry, lease.tries | suspect_flag(call->self, parts.part[PART_KEY], &lease.holder));
 	result.revision = call->policy != NULL ? control_terms(call->policy, &lease) : 0;
@@ -88,13 +107,10 @@ static void begin_lease(struct call *call, enum lease_form form)
 		call_outcome(call, OUTCOME_LARGE, 0);
 		return;
 	}
-	if (call->self->serial != 0)   /* the token fits, because result_fits assumes the longest head for each value */
+	if (call->self->serial != 0) /* the token fits, because result_fits assumes the longest head for each value */
 		cbor_put_uint(call->result, pqueue_next_serial(call->self));
 	call_answer(call, &result);
-	pqueue_leave(call->self, &parts);
-	hold_set(call->self, parts.part[PART_KEY], &lease);
-	parts.mask = WITH_KEY;
-	call_changed(call, CHANGE_REMOVE, &parts);
+	grant(call, &parts, &lease);
 }
 
 static void take(struct call *call)
@@ -136,22 +152,84 @@ void pqueue_renews_for(struct call *call)
 	hold_set(call->self, key, &lease);
 }
 
+/* lease: that of the job's next attempt. */
+static bool joins(const struct collection *self, struct work_batch *batch, uint64_t size, struct bytes key,
+	const struct lease *lease)
+{
+	bool is_suspect = tree_get(&self->suspects, key) != NULL;
+	uint64_t limit = is_suspect ? 1 : batch_limit(size, lease->tries - 1, lease->tries_max);
+
+	return batch_join(batch, &(struct batch_record){.limit = limit});
+}
+
+/* Claims jobs under copies of `lease`, until one cannot join the batch or does not fit the result. */
+static void fill_batch(struct call *call, const struct pqueue_more *more, struct lease lease, struct buffer *jobs)
+{
+	struct work_batch batch = {0};
+
+	(void)joins(call->self, &batch, more->count, more->key, &lease);
+	while (control_available(call->self) > 0) {
+		struct parts parts = pqueue_parts(next_job(call->self, more->highest, false));
+		size_t size = parts.part[PART_PRIORITY].size + parts.part[PART_KEY].size + parts.part[PART_VALUE].size;
+
+		lease.tries = next_try(call->self, parts.part[PART_KEY]);
+		if (jobs->size + size + CLAIMED_EXTRA > STATE_RESULT_MAX ||
+			!joins(call->self, &batch, more->count, parts.part[PART_KEY], &lease))
+			break;
+		control_put_claimed(jobs, &parts, lease.tries, pqueue_next_serial(call->self));
+		grant(call, &parts, &lease);
+	}
+	batch_fini(&batch);
+}
+
+void pqueue_claims_more(struct call *call)
+{
+	struct pqueue_more more = {.key = cbor_bytes(&call->in)};
+	struct buffer jobs = {0}, host = {0};
+	struct lease lease;
+
+	more.holder = cbor_id(&call->in);
+	more.highest = cbor_bool(&call->in);
+	more.count = cbor_uint_up_to(&call->in, BATCH_HELD_MAX);
+	more.span = (uint32_t)cbor_uint_up_to(&call->in, SPAN_CLAIM_EXPIRED - 1);
+	if (cbor_end(&call->in) != OK)
+		return;
+	if (!hold_is_of(call->self, more.key, &more.holder, &lease) || lease.form != LEASE_CLAIMED) {
+		call_outcome(call, OUTCOME_NOTHING, 0);
+		return;
+	}
+	buffer_append(&host, lease.host); /* it must outlive the stored lease */
+	lease.host = buffer_bytes(&host);
+	lease.renewals++;
+	lease.span = more.span;
+	hold_set(call->self, more.key, &lease);
+	fill_batch(call, &more, lease, &jobs);
+	call_found(call, 0, buffer_bytes(&jobs));
+	buffer_fini(&jobs);
+	buffer_fini(&host);
+}
+
+static void finish(struct call *call, struct bytes key, const struct id *holder)
+{
+	struct parts parts = parts_of_key(key);
+
+	hold_forget(call->self, key);
+	suspect_forget(call->self, key);
+	workers_note(call->self, holder);
+	control_count_finished(call->self);
+	tree_entry_drop(tree_remove(&call->self->tree, key));
+	call_changed(call, CHANGE_DONE, &parts);
+}
+
 static void end(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in);
 	struct id holder = cbor_id(&call->in);
-	struct parts parts = parts_of_key(key);
 	struct lease lease;
 
 	/* A revoked claim stays: the worker must first end the job's child processes, and then calls give_back. */
-	if (!check_holder(call, key, &holder, &lease) || lease.form == LEASE_REVOKED)
-		return;
-	hold_forget(call->self, key);
-	suspect_forget(call->self, key);
-	workers_note(call->self, &holder);
-	control_count_finished(call->self);
-	tree_entry_drop(tree_remove(&call->self->tree, key));
-	call_changed(call, CHANGE_DONE, &parts);
+	if (check_holder(call, key, &holder, &lease) && lease.form != LEASE_REVOKED)
+		finish(call, key, &holder);
 }
 
 /* Queues a job that is out of the order, unless a lease or a delay still keeps it out. */
@@ -180,11 +258,11 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 	}
 	parts = pqueue_parts(entry);
 	if (lease->form == LEASE_REVOKED) {
-		lease->tries = 0;     /* a changed job is a new job */
+		lease->tries = 0; /* a changed job is a new job */
 		delay = 0;
 	}
 	if (status != LEASE_NO_STATUS)
-		suspect_forget(call->self, key);   /* its worker has survived it */
+		suspect_forget(call->self, key); /* its worker has survived it */
 	else if (suspect_is_excused(call->self, key))
 		suspect_set(call->self, key, false);
 	lease->form = LEASE_SINGLE;
@@ -207,10 +285,10 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 }
 
 /* Ends an attempt by the queue's policy. A revoked claim has no attempt that could fail. */
-static void fail_by(struct call *call, const struct retry_policy *policy, struct bytes key, struct lease *lease,
-	const struct work_failure *failure)
+static void fail_job(struct call *call, struct bytes key, struct lease *lease, const struct work_failure *failure)
 {
-	const struct retry_policy terms = {lease->tries_max > 0 ? lease->tries_max : RETRY_UNLIMITED, policy->backoff};
+	const struct retry_policy terms = {lease->tries_max > 0 ? lease->tries_max : RETRY_UNLIMITED,
+		control_policy_of(call).backoff};
 	const struct retry_decision decision = retry_decide(&terms, lease->tries, failure);
 
 	if (decision.verdict == RETRY_GIVE_UP) {
@@ -256,7 +334,7 @@ static void give_back(struct call *call)
 		return;
 	lease.tries -= undone;
 	if (call->policy != NULL && !undone)
-		fail_by(call, call->policy, key, &lease, &WORK_FAILURE(LEASE_NO_STATUS));
+		fail_job(call, key, &lease, &WORK_FAILURE(LEASE_NO_STATUS));
 	else
 		requeue(call, key, &lease, (uint32_t)delay, LEASE_NO_STATUS);
 }
@@ -271,24 +349,72 @@ void pqueue_fails(struct call *call)
 	if (!check_holder(call, key, &holder, &lease))
 		return;
 	if (call->policy != NULL)
-		fail_by(call, call->policy, key, &lease, &WORK_FAILURE((int)status));
+		fail_job(call, key, &lease, &WORK_FAILURE((int)status));
 	else
 		requeue(call, key, &lease, (uint32_t)delay, (int)status);
 }
 
-/* A command that leaves no room for a wrapper has no call->policy. */
 void pqueue_fails_with(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in);
 	struct id holder = cbor_id(&call->in);
 	const struct work_failure failure = control_read_failure(&call->in);
-	const struct retry_policy logged = control_policy(call->self, (struct retry_policy){0});
 	struct lease lease;
 
 	if (!check_holder(call, key, &holder, &lease))
 		return;
 	control_begin(call->self);
-	fail_by(call, call->policy != NULL ? call->policy : &logged, key, &lease, &failure);
+	fail_job(call, key, &lease, &failure);
+}
+
+/* Returns whether the lease held. */
+static bool settle(struct call *call, enum pqueue_settlement settlement, struct bytes key, const struct id *holder,
+	const struct work_failure *failure)
+{
+	struct lease lease;
+
+	if (!hold_is_of(call->self, key, holder, &lease))
+		return false;
+	bool holds = lease.form != LEASE_REVOKED;
+
+	if (settlement == PQUEUE_RENEWS) {
+		lease.renewals += holds;
+		hold_set(call->self, key, &lease);
+	} else if (settlement == PQUEUE_ACKNOWLEDGES && holds) {
+		finish(call, key, holder);
+	} else if (settlement == PQUEUE_FAILS) {
+		fail_job(call, key, &lease, failure);
+	} else {
+		lease.tries -= lease.tries > 0;
+		requeue(call, key, &lease, 0, LEASE_NO_STATUS);
+	}
+	return holds;
+}
+
+void pqueue_settles(struct call *call)
+{
+	enum pqueue_settlement settlement = (enum pqueue_settlement)cbor_uint_up_to(&call->in, PQUEUE_RELEASES);
+	struct bytes leases = cbor_bytes(&call->in), unchecked = leases, key;
+	const struct work_failure failure = control_read_failure(&call->in);
+	struct buffer held = {0};
+	uint64_t count = 0;
+	struct id holder;
+
+	for (size_t i = 0; i < BATCH_HELD_MAX && control_next_lease(&unchecked, &key, &holder); i++)
+		continue;
+	if (unchecked.size > 0)
+		cbor_fail(&call->in);
+	if (cbor_end(&call->in) != OK)
+		return;
+	control_begin(call->self);
+	while (control_next_lease(&leases, &key, &holder)) {
+		bool holds = settle(call, settlement, key, &holder, &failure);
+
+		*buffer_extend(&held, 1) = holds;
+		count += holds;
+	}
+	call_found(call, count, buffer_bytes(&held));
+	buffer_fini(&held);
 }
 
 static void release(struct call *call)
@@ -310,7 +436,7 @@ static void release(struct call *call)
 		workers_excuse(call->self, &holder);
 	if (lease.form == LEASE_CLAIMED && lease.tries > 0 &&
 		((lease.tries_max > 0 && lease.renewals == 0) || suspect_is_excused(call->self, key)))
-		lease.tries--;     /* the job has not started (see lease_claim), or another may have killed the worker */
+		lease.tries--; /* the job has not started (see lease_claim), or another may have killed the worker */
 	requeue(call, key, &lease, lease.form == LEASE_CLAIMED && is_last_attempt(&lease) ? SPAN_CLAIM_EXPIRED : 0,
 		LEASE_NO_STATUS);
 }

@@ -61,15 +61,24 @@ static bool grants_lease(uint64_t op)
 	return op == HOLD_TAKE || op == HOLD_CLAIM;
 }
 
+bool pqueue_needs_policy(uint64_t op)
+{
+	return op == JOB_FAIL_WITH || op == JOB_CLAIM_MORE || op == JOB_SETTLE;
+}
+
 static bool takes_stamp(uint64_t op)
 {
-	return grants_lease(op) || op == HOLD_BACK || op == HOLD_RELEASE || op == JOB_ADD || op == JOB_FAIL || op == JOB_FAIL_WITH;
+	return grants_lease(op) || op == HOLD_BACK || op == HOLD_RELEASE || op == JOB_ADD || op == JOB_FAIL ||
+		pqueue_needs_policy(op);
 }
 
 void pqueue_stamps(struct call *call)
 {
 	struct collection *self = call->self;
-	struct call inner = {.self = self, .result = call->result, .changes = call->changes, .is_gated = call->is_gated,
+	struct call inner = {.self = self,
+		.result = call->result,
+		.changes = call->changes,
+		.is_gated = call->is_gated,
 		.policy = call->policy};
 	uint64_t before = self->serial, op;
 	struct bytes command;
@@ -79,7 +88,7 @@ void pqueue_stamps(struct call *call)
 	op = command_open(&inner.in, command);
 	if (inner.wall < PQUEUE_WALL_MIN || (command.size > 0 && !takes_stamp(op)))
 		cbor_fail(&call->in);
-	if (op == JOB_FAIL_WITH && call->policy == NULL)   /* a plain stamp passes the gate, and 0.7 rejects this one */
+	if (pqueue_needs_policy(op) && call->policy == NULL)   /* a plain stamp passes the gate, and 0.7 rejects this one */
 		cbor_fail(&call->in);
 	if (cbor_end(&call->in) != OK)
 		return;

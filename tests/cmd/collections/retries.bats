@@ -140,3 +140,62 @@ serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 	mosaik pqueue push old 1 b x
 	eventually grep -q "'b', attempt 1: exit status 1; marking it as failed" work.err
 }
+
+# claim MEMBERS: sets `leases` to the member that names the leases, and `keys` to the claimed keys.
+claim() {
+	post 200 pqueue/jobs/claim "{$1}"
+	leases=$(jq -sc '{leases: map(.lease)}' <<<"$reply" | tr -d '{}') keys=$(jq -r .key <<<"$reply" | xargs)
+}
+
+@test "a claim with count gives a batch, which halves until the bad job fails alone with its error" {
+	serve --attempts 4 --backoff 1h
+	gateway api
+	printf '1,%s,x\n' a b c d e | mosaik pqueue load jobs --format csv
+	claim '"count":4,"ttl":600'
+	[ "$keys" = 'a b c d' ]
+	jq -se 'map(.token) | . == unique' <<<"$reply"
+	post 200 pqueue/jobs/renew "{$leases}"
+	post 200 pqueue/jobs/fail "{$leases,\"reject\":true}"
+	claim '"count":4'
+	[ "$keys" = 'a b' ]
+	post 200 pqueue/jobs/release "{$leases}"
+	claim '"count":4'
+	jq -se 'map(.try) == [2, 2]' <<<"$reply"
+	post 200 pqueue/jobs/fail "{$leases,\"reject\":true}"
+	claim '"count":4'
+	[ "$keys" = a ]
+	post 200 pqueue/jobs/fail "{$leases,\"reject\":true,\"status\":65,\"error\":\"no such user\"}"
+	[ "$(mosaik pqueue ls jobs --failed -j | jq -c '[.key, .try, .status, .last_error]')" = '["a",3,65,"no such user"]' ]
+
+	mosaik pqueue rm jobs b
+	claim '"count":4'
+	[ "$keys" = 'c d' ]
+	post 504 pqueue/jobs/pause '{"wait":0.2}'
+	mosaik pqueue set jobs d changed
+	post 410 pqueue/jobs/ack "{$leases}"
+	jq -e '.found == [{index: 1}]' <<<"$reply"
+	post 200 pqueue/jobs/pause '{"wait":60}'
+	[ "$(mosaik pqueue ls jobs -o key | xargs)" = 'd e' ]
+}
+
+@test "a batch ends at the size of a result, and a large job comes first" {
+	serve
+	gateway api
+	for job in a b c; do head -c 70000 /dev/zero | tr '\0' x | mosaik pqueue push jobs 1 "$job" -; done
+	mosaik pqueue set jobs b small
+	claim '"count":10'
+	[ "$keys" = 'a b' ]
+	post 200 pqueue/jobs/ack "{$leases}"
+	has_info entries 1
+}
+
+@test "stored pauses, errors and backoffs open from a snapshot and from the log" {
+	tar -xzf "$BATS_TEST_DIRNAME/../../stores/retries-1.tar.gz" --no-same-owner
+	use_sample_network stored
+	start h1
+	eventually has_info on_hold,attempts,backoff 'yes 3 30d'
+	[ "$(mosaik pqueue ls jobs --failed -j | jq -r .last_error | xargs)" = 'early late' ]
+	mosaik pqueue retry jobs --now
+	mosaik pqueue resume jobs
+	[ "$(mosaik pqueue take jobs -w 30s -- printenv MOSAIK_KEY MOSAIK_TRY | xargs)" = 'waiting 2' ]
+}

@@ -397,6 +397,27 @@ static void say_governed(void)
 	queue.ops->free(queue.self);
 }
 
+static void say_batches(struct bytes many)
+{
+	struct state queue = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE});
+	struct id holder = id_hash(KEY);
+	struct buffer leases = {0};
+
+	pqueue_add(&said, &(struct pqueue_addition){.priority = OTHER, .values = many});
+	say_applied(&queue, "jobs for a batch");
+	lease_claim(&said, &(struct lease_take){.holder = holder}, false);
+	govern();
+	say_applied(&queue, "first claim of a batch");
+	pqueue_claim_more(&said, &(struct pqueue_more){bytes_of_text("1000000000000000"), holder, false, 2, 60000});
+	say_applied(&queue, "pqueue claim more");
+	pqueue_lease_put(&leases, bytes_of_text("1000000000000001"), &holder);
+	pqueue_lease_put(&leases, KEY, &holder);
+	pqueue_settle(&said, PQUEUE_FAILS, buffer_bytes(&leases), &(struct work_failure){65, true, 300, OTHER});
+	say_applied(&queue, "pqueue settle");
+	buffer_fini(&leases);
+	queue.ops->free(queue.self);
+}
+
 static void every_command_is_said_as_ever(void **state)
 {
 	struct buffer many = {0};
@@ -422,6 +443,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_gated();
 	say_compared_pushes();
 	say_governed();
+	say_batches(buffer_bytes(&many));
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

@@ -208,6 +208,17 @@ def administer_groups(call: Gateway) -> None:
     call("stream resume delete-group", as_="admin")
 
 
+def use_leases(call: Gateway) -> None:
+    one = call("stream claim", as_="leases", from_=1, attempts=3, ttl=600)
+    assert (one["seq"], one["try"]) == (1, 1)
+    call("stream renew release", lease=one["lease"])
+    assert call("stream ack", 410, leases=[one["lease"]])["found"] == [{"index": 0}]
+    leases = [record["lease"] for record in call("stream claim", as_="leases", count=3, wait=600, ttl=600)["found"]]
+    assert len(call("stream renew", leases=leases)["found"]) == 3
+    call("stream fail", lease=leases.pop(), status=1, error="busy", delay=600, reject=False)
+    call("stream ack", leases=leases)
+
+
 def use_pool(call: Gateway) -> None:
     options = {"stream": {"keep": 604800, "keep_bytes": 1 << 20, "attempts": 2}, "pqueue": {"capacity": 2, "quota": 1 << 20},
                "map": {"types": "str:json", "replicas": 1, "on": "bootstrap"}}
@@ -228,7 +239,7 @@ def main() -> None:
     for kind in "map", "set", "vec", "cell", "once":
         call(f"{kind} watch")
     call("pqueue watch", outcomes=True)
-    for use in use_revisions, use_map, use_small_kinds, use_queue, use_stream, administer_groups, use_pool:
+    for use in use_revisions, use_map, use_small_kinds, use_queue, use_stream, administer_groups, use_leases, use_pool:
         use(call)
     call.read_watches()
     lease = call("lock acquire", wait=600, ttl=600)["lease"]

@@ -33,7 +33,7 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 		with mock.patch("urllib.request.urlopen", side_effect=too_large):
 		    unittest.TestCase().assertRaises(ValueError, gateway.call, "map/m/put")
 	END
-	daemon 'map conf' 'pqueue jobs'
+	daemon 'map conf' 'pqueue jobs' 'stream orders --keep 1G'
 	address=$(free_address)
 	tcp_gateway "$address"
 	first=$pid
@@ -54,6 +54,12 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 
 	sed -n '/^# backup\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-recipes.7.md" >backup.py
 	eventually python3 backup.py
+
+	sed -n '/^# billing\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-guide.7.md" >billing.py
+	printf '%s\n' x 7 | mosaik-produce --replicated orders
+	background python3 billing.py >billing.out
+	eventually grep -qx 'billed 7' billing.out
+	mosaik-stream failed orders -j | grep 'invalid literal'
 
 	background python3 leader.py >one 2>one.err
 	first=$pid

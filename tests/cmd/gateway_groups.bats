@@ -1,0 +1,117 @@
+#!/usr/bin/env bats
+# Leases on the records of a consumer group, through mosaik-gateway.
+# tests/run: sanitized
+load helper
+load collections
+load gateway
+
+start() {
+	daemon "stream s ${1:---keep 1G}"
+	gateway other
+	gateway g
+}
+
+# claim [MEMBERS]: sets $seqs, and $leases to a member for all records.
+claim() {
+	post 200 stream/s/claim "{\"as\":\"g\",\"ttl\":3600,\"wait\":$(scaled 30)${1:+,$1}}"
+	seqs=$(jq -sr 'map(.seq) | join(" ")' <<<"$reply")
+	leases=\"leases\":$(jq -sc 'map(.lease)' <<<"$reply")
+}
+
+is_empty() { post 404 stream/s/claim '{"as":"g"}' '*"not-found"*'; }
+group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
+
+@test "any gateway renews, releases, fails or acknowledges a lease, and only fail counts an attempt" {
+	start
+	post 200 stream/s/append.lines $'a\nb'
+	claim '"attempts":2'
+	[[ $reply == *'"seq":0,"data":"a","try":1,'* ]]
+	socket=other
+	post 200 stream/s/renew "$(lease_of "$reply")" '{"lease":*,"valid_ms":3420000}'
+	post 200 stream/s/release "{$leases}"
+	post 410 stream/s/ack "{$leases}" '*"lost"*"applied":"no"*'
+	claim
+	[[ $reply == *'"seq":0,"data":"a","try":1,'* ]]
+	post 200 stream/s/fail "{$leases,\"delay\":0}"
+	claim
+	[[ $reply == *'"seq":0,"data":"a","try":2,"again":true,'* ]]
+	post 200 stream/s/fail "{$leases,\"status\":7,\"error\":\"no disk\"}"
+	[ "$(mosaik-stream failed s -j | jq -c '[.status, .last_error]')" = '[7,"no disk"]' ]
+	claim
+	post 200 stream/s/ack "{$leases}"
+	is_empty
+	group_has backlog 0
+}
+
+@test "a batch is halved until its bad record fails alone, and lost leases are named" {
+	start
+	seq 0 7 | mosaik-produce --replicated s
+	for _ in {1..20}; do
+		claim '"count":8,"attempts":5'
+		if [[ $seqs == *5* ]]; then post 200 stream/s/fail "{$leases,\"reject\":true}"; else post 200 stream/s/ack "{$leases}"; fi
+		! group_has backlog 0 || break
+	done
+	[ "$(mosaik-stream failed s -o offset)" = 5 ]
+	seq 2 | mosaik-produce --replicated s
+	claim '"count":8'
+	post 200 stream/s/release "$(lease_of "$reply")"
+	post 410 stream/s/ack "{$leases}" '*"found":?{"index":0}?}'
+	group_has backlog 1
+}
+
+@test "order by key holds between a lease and a command, and an expired lease counts an attempt" {
+	start
+	printf '{"user":"%s"}\n' ann ann bob | mosaik-produce --replicated s
+	claim '"order_by":"user"'
+	[ "$seqs" = 0 ]
+	[ "$(mosaik-consume s --as g --order-by user -c 1 -- cat)" = '{"user":"bob"}' ]
+	is_empty
+	post 409 stream/s/claim '{"as":"g","order_by":"name"}' '*"mismatch"*'
+	post 200 stream/s/ack "{$leases}"
+	post 200 stream/s/claim "{\"as\":\"g\",\"ttl\":1,\"wait\":$(scaled 30)}" '*"seq":1,*"try":1,*'
+	expired=$(lease_of "$reply")
+	claim
+	[[ $reply == *'"seq":1,'*'"try":2,'* ]]
+	post 410 stream/s/renew "$expired"
+}
+
+@test "a claim waits for a record, and one whose caller has left costs no attempt" {
+	start
+	post_later stream/s/claim '{"as":"g","wait":600,"ttl":3600,"from":"end","prefix":"a"}' >left
+	eventually group_has members 1
+	kill -KILL "$pid"
+	post 200 stream/s/append.lines $'b\na'
+	claim
+	[[ $reply == *'"seq":1,"data":"a","try":1,'* ]]
+}
+
+# shellcheck disable=SC2154
+@test "a lease survives the death of its gateway and a restart of the stream, but no rewind" {
+	start
+	post 200 stream/s/append.lines $'a\nb'
+	claim '"count":2'
+	first=$(lease_of "$reply")
+	kill -KILL "$pid_g" "$pid_daemon"
+	daemon 'stream s --keep 1G'
+	gateway later
+	is_empty
+	post 200 stream/s/ack "$first"
+	mosaik-stream rewind s g begin
+	post 410 stream/s/renew "{$leases}" '*"found":?{"index":0},{"index":1}?}'
+	claim
+	[ "$seqs" = 0 ]
+}
+
+@test "a work queue lets no claim create a group, and a hold stops claims" {
+	start '--keep unfinished'
+	post 200 stream/s/append.raw a
+	post 404 stream/s/claim '{"as":"g"}' '*"no-group"*create-group*'
+	mosaik-stream create-group s g
+	mosaik-stream pause s g
+	is_empty
+	mosaik-stream resume s g
+	claim
+	for body in '{}' '{"lease":"x"}' '{"leases":[1]}' "{$leases,\"lease\":\"x\"}"; do post 400 stream/s/ack "$body"; done
+	post 200 stream/s/ack "{$leases}"
+	post 200 stream/s/info '' '{"first":1,"next":1,*'
+}

@@ -50,6 +50,18 @@ fail_records() { # COUNT OPTION...
 	prints 2 stream failed g -o offset
 }
 
+@test "a member sets the attempts at its start, but not when it reconnects" {
+	fail_records 3
+	stream edit --as g --attempts 7
+	kill -KILL "${replicas[1]}"
+	replica 1
+	publish d
+	eventually grep -qx d ran
+	group_has attempts 7
+	member --attempts 9
+	eventually group_has attempts 9
+}
+
 @test "a retried record keeps its place in an ordered group, and rewind keeps earlier failures" {
 	fail_records 1 --ordered
 	rm bad-a

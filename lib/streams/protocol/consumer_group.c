@@ -333,8 +333,11 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 		crew = crew_create(producer, now, wish, begin, worker->criteria);
 	}
 	account_set_label(crew->account, bytes_of_text(wish->label));
-	if (!crew_stores_0_8(crew)) /* otherwise only an operator changes the policy */
+	/* A reconnection undoes no edit, but restores values that an election has lost before their commit. */
+	if (wish->intro.run == 0 || !crew_stores_0_8(crew))
 		crew->account->mode.retry = retry_policy_merge(wish->mode.retry, crew->account->mode.retry);
+	else
+		crew->account->mode.retry = retry_policy_merge(crew->account->mode.retry, wish->mode.retry);
 	crew->workers++;
 	crew->commit.has_new_members = true;
 	list_append(&crew->members, &worker->member_place);

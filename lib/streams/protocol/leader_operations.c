@@ -99,9 +99,10 @@ static uint64_t move(struct crew *crew, msec now, uint64_t wanted, struct outbox
 	struct account *account = crew->account;
 	struct checkpoint_records *failed = &crew->commit.failed, blocking = {.record = NULL};
 	uint64_t offset = u64_max(u64_min(wanted, producer->next), producer_first(producer));
+
+	crew_disconnect_members(crew, now, out); /* this can move the cursor back */
 	uint64_t skipped = u64_less(offset, account->cursor);
 
-	crew_disconnect_members(crew, now, out);
 	LIST_EACH_OF (const struct open_record, record, place, &account->open) {
 		if (record->offset < offset && record->block == BLOCK_NONE)
 			skipped++;

@@ -516,6 +516,8 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_item(&(struct report_item){REPORT_BACKLOG,
 		.backlog = {.delay = {DELAY_SLOW_CONSUMER, 1, 2}, .kept = 3, .awaited = named("peer")}});
 	say_item(&(struct report_item){REPORT_HOLDER, .backlog = {.kind = BACKLOG_SPOOL, .failed = 2, .kept = 1}});
+	say_item(&(struct report_item){REPORT_GROUP, .group = {.has_job_history = true, .is_on_hold = true, .jobs_finished = 1}});
+	say_item(&(struct report_item){REPORT_BACKLOG, .backlog = {.is_on_hold = true, .finished = 1}});
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -1,5 +1,6 @@
 /*
- * group_client_test.c - which health reports of a member count as silence, after which a bulk writer gives up.
+ * group_client_test.c - which health reports of a member count as silence, after which a bulk writer gives up,
+ * and when the outcome of a request is unknown.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -47,9 +48,34 @@ static void a_group_that_lags_but_commits_is_not_silent(void **state)
 	assert_int_equal(report_down(&client, 11), SILENCE);
 }
 
+/* The call has had so many sends and refusals, and its last result has this reason. */
+static enum error end_request(size_t sends, size_t refusals, enum error reason)
+{
+	struct group_call call = {{REQUEST_QUERY, .is_idempotent = true, .has_effect = true}, .state = CALL_DONE,
+		.sends = sends, .refusals = refusals, .result.reason = reason};
+	struct group_client client = {.state = MEMBER_CONNECTED};
+
+	list_init(&call.place);
+	reason = group_client_end_call(&client, &call).reason;
+	assert_int_equal(client.has_unknown_write, reason == ERROR_INDETERMINATE);
+	return reason;
+}
+
+static void a_request_with_an_effect_is_refused_only_if_every_copy_was(void **state)
+{
+	(void)state;
+	assert_int_equal(end_request(0, 0, ERROR_CANCELLED), ERROR_CANCELLED);
+	assert_int_equal(end_request(1, 0, ERROR_CANCELLED), ERROR_INDETERMINATE);
+	assert_int_equal(end_request(2, 2, ERROR_NOT_LEADER), ERROR_NOT_LEADER);
+	assert_int_equal(end_request(2, 1, ERROR_NOT_LEADER), ERROR_INDETERMINATE);
+	assert_int_equal(end_request(2, 1, ERROR_OLDER_MEMBER), ERROR_OLDER_MEMBER);
+	assert_int_equal(end_request(2, 0, OK), OK);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_group_that_lags_but_commits_is_not_silent)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_group_that_lags_but_commits_is_not_silent),
+		cmocka_unit_test(a_request_with_an_effect_is_refused_only_if_every_copy_was)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

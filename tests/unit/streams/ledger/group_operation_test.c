@@ -52,6 +52,19 @@ static void an_empty_list_selects_nothing(void **state)
 	}
 }
 
+static void sorting_removes_duplicates(void **state)
+{
+	static const uint8_t unsorted[32] = {[7] = 5, [15] = 3, [23] = 5, [31] = 3};
+	struct buffer offsets = {0};
+
+	(void)state;
+	group_operation_sort_offsets(&offsets);
+	buffer_append(&offsets, bytes_of(unsorted, sizeof unsorted));
+	group_operation_sort_offsets(&offsets);
+	assert_true(bytes_equal(buffer_bytes(&offsets), bytes_of(three_and_five, 16)));
+	buffer_fini(&offsets);
+}
+
 static void a_copy_gets_its_result_or_is_refused_but_is_never_new(void **state)
 {
 	struct buffer receipts = {0};
@@ -108,7 +121,7 @@ static void only_the_operations_of_the_previous_release_edit_a_stored_checkpoint
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(only_valid_operations_are_decoded),
-		cmocka_unit_test(an_empty_list_selects_nothing),
+		cmocka_unit_test(an_empty_list_selects_nothing), cmocka_unit_test(sorting_removes_duplicates),
 		cmocka_unit_test(a_copy_gets_its_result_or_is_refused_but_is_never_new),
 		cmocka_unit_test(only_the_operations_of_the_previous_release_edit_a_stored_checkpoint)};
 

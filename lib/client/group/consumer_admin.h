@@ -2,7 +2,7 @@
  * consumer_admin.h - lists, creates, changes or deletes the consumer groups of a replicated stream, without I/O.
  *
  *      INFO --> TIME --> GROUP --> SCAN --+--> LEADER      an operation (group_operation.h)
- *                          ^              +--> PUT         a creation, a deletion, or an operation before the end of the upgrade
+ *                          ^              +--> PUT         a creation, a deletion, or an operation during an upgrade
  *                          +------------------- after a conflict
  *
  * The driver calls consumer_admin_next until it returns ADMIN_HAS_ENDED, and has one request open at a time.

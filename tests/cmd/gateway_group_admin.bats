@@ -83,3 +83,26 @@ has_run() { [ "$(xargs <ran)" = "$1" ]; }
 		done
 	done
 }
+
+@test "a pause keeps waiting when the leader is killed" {
+	for n in 1 2 3; do
+		mosaik-key gen "key$n" >/dev/null
+		background mosaik-stream serve s -q --keep all --lan --expect 3 -i "key$n" --data "d$n"
+		replicas[n]=$pid
+	done
+	eventually has_voter_set 3 mosaik-stream status s
+	gateway g
+	mosaik-produce --replicated -w "$(scaled 60)" -m a s
+	exec 8>gate && flock 8
+	member
+	eventually has_run a
+	post_later stream/s/pause '{"as":"g","wait":600}' >idle 8>&-
+	eventually group_has '"is_on_hold":true'
+	for n in 1 2 3; do [ "$(mosaik-key pub "key$n")" != "$(mosaik-stream status s -o leader)" ] || break; done
+	waiter=$pid
+	kill -KILL "${replicas[n]}"
+	eventually mosaik-stream edit s --as g --attempts 9
+	flock -u 8
+	status_of "$waiter"
+	[ "$(<idle)" = '{"running":0}' ]
+}

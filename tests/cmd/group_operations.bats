@@ -109,9 +109,9 @@ fail_records() { # COUNT OPTION...
 	[ "$exit_status" -eq 0 ]
 	group_has on_hold,backlog,members 'yes 1 1'
 	notes | grep -x on-hold
-	mosaik-catalog metrics "$(mosaik-key pub key1)" >metrics
-	grep -x 'mosaik_backlog_on_hold{.*group="g"} 1' metrics
-	grep -x 'mosaik_backlog_finished_records_total{.*group="g"} 1' metrics
+	mosaik-catalog metrics "$(mosaik-key pub key1)" >exported
+	grep -x 'mosaik_backlog_on_hold{.*group="g"} 1' exported
+	grep -x 'mosaik_backlog_finished_records_total{.*group="g"} 1' exported
 	prints a cat ran
 	stream resume g
 	stream resume g

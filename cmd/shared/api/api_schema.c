@@ -14,6 +14,7 @@
 
 #define NAME_SIZE 64
 #define ENTRY "index priority key value revision"
+#define CLAIMED_RECORD "run produced seq try lease valid_ms"
 #define LEASE "lease token valid_ms"
 
 /* The members of responses by their type. All others are whole numbers. */
@@ -25,34 +26,38 @@
 static const struct api_object {
 	const char *name; /* NULL: the answer is a list of "Entry" */
 	const char *required, *optional;
+	const char *found; /* the object in the optional array of that name; NULL: it has none */
 } answers[API_ANSWERS] = {
-	[API_GIVES_DONE] = {"Done", "", "count revision"},
-	[API_GIVES_ENTRY] = {"Entry", "", ENTRY " state ready_at"},
-	[API_GIVES_LOOKUP] = {"Lookup", "", ENTRY " state ready_at found"},
-	[API_GIVES_COUNT] = {"Count", "count", ""},
-	[API_GIVES_TTL] = {"Lifetime", "ttl_ms", ""},
-	[API_GIVES_PUSH] = {"Pushed", "", "key evicted"},
-	[API_GIVES_CLAIM] = {"Claim", "", LEASE " try priority key value found"},
-	[API_GIVES_JOB_LEASE] = {"JobLease", "", LEASE " found"},
-	[API_GIVES_LEASE] = {"Lease", LEASE, ""},
-	[API_GIVES_RECORD_CLAIM] = {"RecordClaim", "", "run produced seq data try again lease valid_ms found"},
-	[API_GIVES_RECORD_LEASE] = {"RecordLease", "", "lease valid_ms found"},
-	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark mark_str"},
-	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", "is_on_hold"},
-	[API_GIVES_STREAM_INFO] = {"StreamInfo", "first next run run_first", ""},
-	[API_GIVES_MARK] = {"Mark", "mark mark_str", ""},
-	[API_GIVES_GROUP_CHANGE] = {"GroupChange", "", "count lost running offset skipped"},
-	[API_GIVES_GROUPS] = {"ConsumerGroup", "offset backlog failed members lost blocked delayed", ""},
-	[API_GIVES_FAILED_RECORDS] = {"FailedRecord", "offset attempts", ""},
-	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
-	[API_GIVES_RECORDS] = {"StreamRecord", "run", "produced cursor seq data next"},
-	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at last_error"},
+	[API_GIVES_DONE] = {"Done", "", "count revision", NULL},
+	[API_GIVES_ENTRY] = {"Entry", "", ENTRY " state ready_at", NULL},
+	[API_GIVES_LOOKUP] = {"Lookup", "", ENTRY " state ready_at", "Entry"},
+	[API_GIVES_COUNT] = {"Count", "count", "", NULL},
+	[API_GIVES_TTL] = {"Lifetime", "ttl_ms", "", NULL},
+	[API_GIVES_PUSH] = {"Pushed", "", "key evicted", NULL},
+	[API_GIVES_CLAIM] = {"Claim", "", LEASE " try priority key value", "ClaimedJob"},
+	[API_GIVES_JOB_LEASE] = {"JobLease", "", LEASE, "Lease"},
+	[API_GIVES_LEASE] = {"Lease", LEASE, "", NULL},
+	[API_GIVES_RECORD_CLAIM] = {"RecordClaim", "", CLAIMED_RECORD " data again", "ClaimedRecord"},
+	[API_GIVES_RECORD_LEASE] = {"RecordLease", "", "lease valid_ms", "RenewedLease"},
+	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark mark_str", NULL},
+	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", "is_on_hold", NULL},
+	[API_GIVES_STREAM_INFO] = {"StreamInfo", "first next run run_first", "", NULL},
+	[API_GIVES_MARK] = {"Mark", "mark mark_str", "", NULL},
+	[API_GIVES_GROUP_CHANGE] = {"GroupChange", "", "count lost running offset skipped", NULL},
+	[API_GIVES_GROUPS] = {"ConsumerGroup", "offset backlog failed members lost blocked delayed", "", NULL},
+	[API_GIVES_FAILED_RECORDS] = {"FailedRecord", "offset attempts", "", NULL},
+	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor", NULL},
+	[API_GIVES_RECORDS] = {"StreamRecord", "run", "produced cursor seq data next", NULL},
+	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at last_error", NULL},
 };
 
 static const struct api_object others[] = {
-	{"Problem", "status error detail", "applied found"},
-	{"Found", "", ENTRY " op omitted offset added next number skipped mark mark_str"},
-	{"Step", "op", "key value revision"},
+	{"Problem", "status error detail", "applied", "Found"},
+	{"ClaimedJob", LEASE " try", "priority key value", NULL},
+	{"ClaimedRecord", CLAIMED_RECORD, "data again", NULL},
+	{"RenewedLease", "lease valid_ms", "", NULL},
+	{"Found", "", ENTRY " op omitted offset added next number skipped mark mark_str", NULL},
+	{"Step", "op", "key value revision", NULL},
 };
 
 void api_schema_put_reference(const char *member, const char *name, struct buffer *out)
@@ -237,8 +242,6 @@ static void put_member(const struct api_object *object, const char *name, struct
 {
 	if (options_has_word(DATA_MEMBERS, name)) {
 		put_data(name, false, out);
-	} else if (strcmp(name, "found") == 0) {
-		put_list(name, object == &answers[API_GIVES_LOOKUP] ? "Entry" : object == others ? "Found" : object->name, out);
 	} else if (options_has_word(TEXT_MEMBERS, name)) {
 		open_schema(name, "string", out);
 		if (strcmp(object->name, "Step") == 0)
@@ -306,6 +309,8 @@ static void put_object(const struct api_object *object, struct buffer *out)
 	}
 	for (const char *rest = object->optional; next_word(&rest, name);)
 		put_member(object, name, out);
+	if (object->found)
+		put_list("found", object->found, out);
 	if (object == &answers[API_GIVES_INFO] || object == &answers[API_GIVES_STREAM_INFO])
 		put_info_members(object, out);
 	group_rows_record_columns(false, false, of_records);

@@ -123,13 +123,13 @@ static void check_revisions(const struct verb *verb, const struct collection_inv
 		usage_error("--revisions with CMD needs -j, which passes the whole change on stdin");
 }
 
-/* MOSAIK_FRAMING, -j and -0 do not change the stdin of a job, because released workers accept and ignore them. */
+/* MOSAIK_FRAMING, -j and -0 do not change the stdin of a single job, because released workers accept and ignore them. */
 static void settle_worker(const struct command *command, const struct verb *verb, struct collection_settings *settings)
 {
 	struct worker_settings *worker = &settings->worker;
 	const char *framing = framing_name(settings->common.framing);
 	bool has_framing = options_was_typed(command, &settings->common, "framing");
-	bool is_delimited = worker->as_argument || worker->protocol != WORKER_NONE;
+	bool is_delimited = worker->style.argument || worker->style.protocol != WORKER_NONE;
 
 	if (options_has_word(verb->row.options, "attempts"))
 		worker->attempts = setting_options_read(&settings->common.store).attempts;
@@ -137,19 +137,20 @@ static void settle_worker(const struct command *command, const struct verb *verb
 		usage_error("--attempts and --retry set the same limit; use one of them");
 	if (worker->attempts > 0)
 		settings->retries = worker->attempts == UINT64_MAX ? HOOK_RETRY_NEVER : worker->attempts - 1;
-	if (worker->as_argument && worker->protocol != WORKER_NONE)
+	if (worker->style.argument && worker->style.protocol != WORKER_NONE)
 		usage_error("--arg cannot be combined with --persistent, whose command reads its jobs from stdin");
-	if (worker->protocol == WORKER_JSON || (settings->common.json && is_delimited))
+	if (worker->style.protocol == WORKER_JSON || (settings->common.json && is_delimited))
 		worker->framing = FRAMING_JSON;
 	if (has_framing && is_delimited && !settings->common.json)
 		usage_error("-F %s cannot be combined with --arg or --persistent, which delimit each job; only -F json can", framing);
-	if (has_framing && verb->action == VERB_DO_WORK) {
+	if ((has_framing || worker->style.batch.size > 0) && verb->action == VERB_DO_WORK) {
 		worker->framing = settings->common.framing;
 	} else if (!options_has_word(FRAMINGS, framing)) {
 		if (has_framing)
 			usage_error("-F %s is not supported here; use one of: " FRAMINGS, framing);
 		settings->common.framing = FRAMING_LINES;
 	}
+	command_style_settle(&worker->style, worker->framing, settings->parallel);
 }
 
 static int run(enum collection_kind kind, const struct command *command, struct collection_settings *settings,
@@ -168,7 +169,8 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		invocation.command = words->operand + words->count - behind;
 		invocation.count -= behind;
 	}
-	if (invocation.command && !settings->worker.as_argument && settings->worker.protocol == WORKER_NONE &&
+	if (invocation.command && !settings->worker.style.argument && settings->worker.style.protocol == WORKER_NONE &&
+		settings->worker.style.batch.size == 0 &&
 		options_has_word(options_was_typed(command, &settings->common, "framing") ? "take" : "work take", verb))
 		record_argument_check_loop(invocation.command);
 	if (settings->archive && words->count > 1)

@@ -6,7 +6,7 @@
 #define CMD_COLLECTION_SETTINGS_H
 
 #include "cmd/shared/client/placement.h"
-#include "cmd/shared/lease/worker_protocol.h"
+#include "cmd/shared/lease/command_style.h"
 #include "cmd/shared/verbs/change_text.h"
 #include "cmd/shared/verbs/verbs.h"
 #include "cmd/shared/options/options.h"
@@ -20,8 +20,7 @@ struct worker_settings {
 	msec idle;                     /* MSEC_NEVER: not given */
 	msec drain;                    /* from the first signal until the jobs are stopped */
 	enum framing framing;          /* of the command's input */
-	bool as_argument;
-	enum worker_protocol protocol; /* --persistent or --persistent-json */
+	struct command_style style;
 };
 
 /* The jobs of a pqueue that a verb applies to. */

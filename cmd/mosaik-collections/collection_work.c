@@ -326,8 +326,7 @@ static int finish(struct work *work)
 static int run_pool(struct work *work, const struct collection_shape *shape)
 {
 	const struct collection_settings *settings = work->invocation->settings;
-	const struct command_style *style = &(
-		struct command_style){.protocol = settings->worker.protocol, .argument = settings->worker.as_argument};
+	const struct command_style *style = &settings->worker.style;
 	struct job_pool_options options = {.shape = *shape,
 		.slots = (settings->parallel > 0 ? settings->parallel : 1) * command_style_records(style),
 		.batch = style->batch,
@@ -375,10 +374,10 @@ int collection_work_run(const struct collection_invocation *invocation)
 	notice_never_block();
 	if (!invocation->command)
 		usage_error("work takes STORE -- CMD");
-	record_argument_check_placeholder(invocation->command, settings->worker.as_argument);
+	record_argument_check_placeholder(invocation->command, settings->worker.style.argument);
 	if (settings->parallel > PARALLEL_MAX)
 		usage_error("-P: a worker can run at most %d jobs at once", PARALLEL_MAX);
-	if (settings->worker.protocol != WORKER_NONE && settings->parallel > PERSISTENT_COMMANDS_MAX)
+	if (settings->worker.style.protocol != WORKER_NONE && settings->parallel > PERSISTENT_COMMANDS_MAX)
 		usage_error("-P: a worker can run at most %d persistent commands", PERSISTENT_COMMANDS_MAX);
 	if (!common.has_wait && settings->worker.idle != MSEC_NEVER) {
 		common.has_wait = true;

@@ -24,14 +24,11 @@
 #include "stores/collections/pqueue_wire.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/staging.h"
+#include "tests/sim/job_pool_world.h"
 #include "tests/sim/seed_runner.h"
 #include "core/wire/cbor.h"
 
 #define SEEDS 200
-#define WORKERS_MAX 4
-#define SLOTS_MAX 3
-#define JOBS 8
-#define MESSAGES_MAX 1024
 #define STEP 50               /* msec, as are the next two */
 #define FAULTS_UNTIL 120000
 #define SETTLED_BY 600000     /* allows for the longest backoff */
@@ -54,85 +51,13 @@ enum counter {
 	EDITS,
 	HASTENED,
 	RESTORES,
+	BATCHED,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
 	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes", "suspects",
-	"backoffs", "rejections", "pauses", "edits", "ended backoffs", "restores"};
-
-struct queued_job {
-	uint64_t revision;    /* the number of pushes, which is also in the value */
-	uint64_t succeeded;   /* the last revision whose command has succeeded */
-	uint64_t token;       /* of the last attempt */
-	msec not_before;      /* the end of its committed backoff */
-	bool is_stored;       /* it was pushed, and not acknowledged since */
-	bool has_failed;
-	bool has_error;       /* with has_failed */
-};
-
-struct job_attempt {   /* a command, its child processes and its guardian */
-	enum { ATTEMPT_GONE, ATTEMPT_RUNNING, ATTEMPT_CHILDREN_LEFT } phase;
-	uint8_t job;
-	uint64_t revision, token;
-	msec began_at, ends_at, stop_at;
-	enum job_exit how;
-	struct work_failure failure;
-	bool was_acknowledged;
-};
-
-struct pool_worker {
-	struct job_pool pool;
-	struct job_attempt attempt[SLOTS_MAX];
-	bool is_up, is_woken;
-	uint64_t link;   /* 0: disconnected */
-	msec paused_until, cut_until, slow_until;
-	msec last_arrival;   /* keeps the messages of the link in order */
-};
-
-enum pool_message_kind { POOL_COMMAND, POOL_QUERY, POOL_ANSWER, POOL_CHANGE };
-
-/* What a request means for the model. */
-struct pool_intent {
-	enum { INTENT_OTHER, INTENT_CLAIM, INTENT_FAILURE } kind;
-	uint32_t limit;   /* of a claim: the worker's own; of a failure: the one in force */
-	uint8_t job;
-	uint64_t attempt;
-	struct work_failure failure;   /* only the size of its error counts */
-};
-
-struct pool_message {
-	enum pool_message_kind kind;
-	struct pool_worker *worker;
-	uint64_t link;
-	msec arrives_at;
-	struct pool_intent intent;
-	struct job_answer answer;
-	struct buffer bytes;
-};
-
-/* The phases of a run. Only the first has random faults. */
-enum pool_phase { PHASE_FAULTS, PHASE_FATAL_JOB, PHASE_BROKEN_WORKER, PHASE_DELAY };
-
-struct pool_world {
-	enum pool_phase phase;
-	uint64_t fatal_revision;   /* of job 0; it kills its worker */
-	msec due_at;               /* of job 0 in PHASE_DELAY */
-	struct rng rng;
-	msec now, leaderless_until;
-	msec upgraded_at;          /* the members have only the commands of 0.7 before */
-	struct store_settings edited;
-	bool is_on_hold;
-	struct state queue;
-	uint64_t position, last_id;
-	struct queued_job job[JOBS];
-	struct pool_worker worker[WORKERS_MAX];
-	struct pool_message message[MESSAGES_MAX];
-	size_t workers, messages;
-	uint64_t *count;
-	bool is_verbose;
-	const char *failure;
-};
+	"backoffs", "rejections", "pauses", "edits", "ended backoffs", "restores", "jobs in batches"};
 
 static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 
@@ -222,6 +147,8 @@ static void publish(struct pool_world *world, struct bytes encoded)
 	world->job[change.key.data[0]].has_error = false;
 	require(world, world->phase != PHASE_BROKEN_WORKER || change.op != CHANGE_FAILED,
 		"a broken worker has used up a job's attempts");
+	require(world, world->phase != PHASE_BAD_JOB || change.op != CHANGE_FAILED || change.key.data[0] == 0,
+		"a good job has failed beside a bad one");
 	if (world->phase == PHASE_DELAY && change.op == CHANGE_PUT)
 		require(world,
 			world->now >= world->due_at && world->now <= msec_max(world->due_at, world->leaderless_until) + STEP,
@@ -636,11 +563,40 @@ static void start_attempt(struct pool_world *world, struct pool_worker *worker, 
 		worker->attempt[number].ends_at = world->now;
 }
 
+static bool is_fatal(const struct pool_world *world, const struct job_attempt *attempt)
+{
+	return attempt->job == 0 && attempt->revision == world->fatal_revision;
+}
+
+static void start_batch(struct pool_world *world, struct pool_worker *worker, const struct job_slot *first)
+{
+	struct job_attempt *command = &worker->attempt[first - worker->pool.slot];
+
+	for (const struct job_slot *slot = first; slot != NULL; slot = slot->next) {
+		struct job_attempt *attempt = &worker->attempt[slot - worker->pool.slot];
+
+		start_attempt(world, worker, (size_t)(slot - worker->pool.slot));
+		attempt->first = slot != first ? command : NULL;
+		attempt->ends_at = command->ends_at;
+		command->has_bad_job |= world->phase == PHASE_BAD_JOB && is_fatal(world, attempt);
+		world->count[BATCHED] += first->next != NULL;
+	}
+}
+
+static void follow_command(struct pool_world *world, struct job_attempt *attempt)
+{
+	if (attempt->first == NULL || attempt->phase == ATTEMPT_GONE)
+		return;
+	if (attempt->phase == ATTEMPT_RUNNING && attempt->first->how == JOB_EXIT_SUCCESS)
+		world->job[attempt->job].succeeded = attempt->revision;
+	attempt->phase = attempt->first->phase;
+}
+
 static struct work_failure draw_failure(struct pool_world *world)
 {
 	struct work_failure failure = WORK_FAILURE(1);
 
-	failure.is_rejected = has_fault(world, 4);
+	failure.is_rejected = has_fault(world, 4) || (world->phase == PHASE_BAD_JOB && rng_below(&world->rng, 3) == 0);
 	if (has_fault(world, 3))
 		failure.delay = (msec)rng_below(&world->rng, 5) * 5000;
 	if (has_fault(world, 2))
@@ -660,7 +616,7 @@ static void run_guardian(struct pool_world *world, struct pool_worker *worker, s
 		world->count[STOPPED] += attempt->phase == ATTEMPT_RUNNING;
 		attempt->phase = ATTEMPT_GONE;
 		worker->is_woken = true;
-	} else if (exits && (is_broken(world, worker) || has_fault(world, 5))) {
+	} else if (exits && (is_broken(world, worker) || attempt->has_bad_job || has_fault(world, 5))) {
 		trace(world, worker, "fails job", attempt->job);
 		attempt->how = has_fault(world, 4) ? JOB_EXIT_NOT_STARTED : JOB_EXIT_FAILURE;
 		attempt->failure = draw_failure(world);
@@ -676,6 +632,10 @@ static void run_guardian(struct pool_world *world, struct pool_worker *worker, s
 
 static void supervise(struct pool_world *world, struct job_pool *pool, struct job_slot *slot, struct job_attempt *attempt)
 {
+	bool is_done;
+
+	if (slot->is_follower)
+		return;
 	if (slot->state == JOB_RUNNING && attempt->phase != ATTEMPT_RUNNING) {
 		bool timed_out = attempt->how == JOB_EXIT_LEASE_OVER && job_pool_has_timed_out(pool, world->now, slot);
 
@@ -688,12 +648,15 @@ static void supervise(struct pool_world *world, struct job_pool *pool, struct jo
 			"a command may outlast its timeout");
 	if (slot->state == JOB_RUNNING && world->now < attempt->stop_at)
 		attempt->stop_at = job_pool_stop_at(pool, slot);
-	if (slot->state != JOB_SWEEPING)
+	if (!job_batch_is_sweeping(slot, &is_done))
 		return;
 	attempt->stop_at = msec_min(attempt->stop_at, world->now);
-	if (slot->verdict == JOB_DONE) {
-		require(world, attempt->was_acknowledged, "a job was reported as done, but the queue had not removed it");
+	if (is_done)
 		attempt->phase = ATTEMPT_GONE;
+	for (const struct job_slot *job = slot; job != NULL; job = job->next) {
+		require(world, job->verdict != JOB_DONE || attempt[job - slot].was_acknowledged,
+			"a job was reported as done, but the queue had not removed it");
+		follow_command(world, &attempt[job - slot]);
 	}
 	if (attempt->phase == ATTEMPT_GONE) {
 		world->count[LOST] += slot->verdict == JOB_LOST;
@@ -711,12 +674,17 @@ static void start_worker(struct pool_world *world, struct pool_worker *worker)
 	options.slots = options.jobs_max == 1 ? 1 : 1 + rng_below(&world->rng, SLOTS_MAX);
 	options.timeout = (msec)rng_below(&world->rng, 3) * 6000;
 	options.take.tries_max = has_fault(world, 5) ? PQUEUE_UNLIMITED : (uint32_t)rng_below(&world->rng, 3);
+	if (options.jobs_max == 0 && rng_below(&world->rng, 2) == 0) {
+		options.batch = (struct batch_options){.size = 2 + rng_below(&world->rng, SLOTS_MAX - 1),
+			.wait = (msec)rng_below(&world->rng, 3) * 2000};
+		options.slots = SLOTS_MAX / options.batch.size * options.batch.size;
+	}
 	if (world->phase == PHASE_BROKEN_WORKER)
 		options = (struct job_pool_options){.shape = shape,
 			.slots = is_broken(world, worker) ? SLOTS_MAX : 1,
 			.take.tries_max = 3};
-	else if (world->phase == PHASE_FATAL_JOB)
-		options.take.tries_max = is_upgraded(world) ? 0 : 2;   /* see run_batch */
+	else if (world->phase != PHASE_FAULTS)
+		options.take.tries_max = is_upgraded(world) ? 0 : 2;   /* see run_phase */
 	bytes_put_be64(options.take.holder.byte + 8, rng_next(&world->rng));
 	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
 	job_pool_init(&worker->pool, &options);
@@ -778,9 +746,8 @@ static void run_worker(struct pool_world *world, struct pool_worker *worker)
 	worker->is_woken = false;
 	for (size_t n = 0; n < pool->options.slots; n++)
 		supervise(world, pool, &pool->slot[n], &worker->attempt[n]);
-	for (size_t n = 0; n < pool->options.slots; n++)
-		if (job_pool_start(pool, world->now, &pool->slot[n]))
-			start_attempt(world, worker, n);
+	for (const struct job_slot *first; (first = job_pool_start_next(pool, world->now)) != NULL;)
+		start_batch(world, worker, first);
 	for (size_t n = 0; n < pool->options.slots; n++)
 		send_request(world, worker, &pool->slot[n]);
 	if (job_pool_is_over(pool, world->now))
@@ -822,12 +789,16 @@ static void run_host(struct pool_world *world, struct pool_worker *worker)
 	for (size_t n = 0; n < SLOTS_MAX; n++) {
 		struct job_attempt *attempt = &worker->attempt[n];
 
-		if (attempt->phase == ATTEMPT_RUNNING && attempt->job == 0 && attempt->revision == world->fatal_revision &&
+		if (attempt->phase == ATTEMPT_RUNNING && world->phase == PHASE_FATAL_JOB && is_fatal(world, attempt) &&
 			world->now >= attempt->ends_at) {
 			attempt->phase = ATTEMPT_GONE;
 			end_worker(world, worker, CRASHES);
 		}
-		run_guardian(world, worker, attempt);
+		if (attempt->first == NULL)
+			run_guardian(world, worker, attempt);
+	}
+	for (size_t n = 0; n < SLOTS_MAX; n++) {
+		follow_command(world, &worker->attempt[n]);
 		has_processes |= worker->attempt[n].phase != ATTEMPT_GONE;
 	}
 	if (!worker->is_up && !has_processes)
@@ -870,7 +841,7 @@ static void run_until_settled(struct pool_world *world)
 }
 
 /* New workers run every job once more. A fatal job is replaced when it has failed. */
-static void run_batch(struct pool_world *world, enum pool_phase phase)
+static void run_phase(struct pool_world *world, enum pool_phase phase)
 {
 	if (world->failure)
 		return;
@@ -880,7 +851,7 @@ static void run_batch(struct pool_world *world, enum pool_phase phase)
 		edit(world, (struct retry_policy){2, retry_policy_of_queues.backoff});
 	for (size_t i = 0; i < world->workers; i++)
 		end_worker(world, &world->worker[i], EXITS);
-	if (phase == PHASE_FATAL_JOB)
+	if (phase != PHASE_BROKEN_WORKER)
 		world->fatal_revision = world->job[0].revision + 1;
 	else
 		world->workers = 2;
@@ -921,8 +892,9 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	world->count = count;
 	world->is_verbose = is_verbose;
 	run_until_settled(world);
-	run_batch(world, PHASE_FATAL_JOB);
-	run_batch(world, PHASE_BROKEN_WORKER);
+	run_phase(world, PHASE_FATAL_JOB);
+	run_phase(world, PHASE_BAD_JOB);
+	run_phase(world, PHASE_BROKEN_WORKER);
 	run_delay(world);
 	for (size_t job = 0; job < JOBS; job++)
 		require(world, world->job[job].succeeded == world->job[job].revision, "a job was lost");

@@ -1,0 +1,91 @@
+/*
+ * job_pool_world.h - the state of the simulation in job_pool_test.c: the queue, its workers, and the model that checks them.
+ */
+#ifndef SIM_JOB_POOL_WORLD_H
+#define SIM_JOB_POOL_WORLD_H
+
+#include "consensus/state/store_settings.h"
+#include "core/base/rng.h"
+#include "stores/jobs/job_pool.h"
+
+#define WORKERS_MAX 4
+#define SLOTS_MAX 4
+#define JOBS 8
+#define MESSAGES_MAX 1024
+
+struct queued_job {
+	uint64_t revision;    /* the number of pushes, which is also in the value */
+	uint64_t succeeded;   /* the last revision whose command has succeeded */
+	uint64_t token;       /* of the last attempt */
+	msec not_before;      /* the end of its committed backoff */
+	bool is_stored;       /* it was pushed, and not acknowledged since */
+	bool has_failed;
+	bool has_error;       /* with has_failed */
+};
+
+struct job_attempt {   /* a command, its child processes and its guardian */
+	enum { ATTEMPT_GONE, ATTEMPT_RUNNING, ATTEMPT_CHILDREN_LEFT } phase;
+	uint8_t job;
+	uint64_t revision, token;
+	msec began_at, ends_at, stop_at;
+	enum job_exit how;
+	struct work_failure failure;
+	bool was_acknowledged;
+	const struct job_attempt *first;   /* of its batch, which has the processes; NULL: this one */
+	bool has_bad_job;
+};
+
+struct pool_worker {
+	struct job_pool pool;
+	struct job_attempt attempt[SLOTS_MAX];
+	bool is_up, is_woken;
+	uint64_t link;   /* 0: disconnected */
+	msec paused_until, cut_until, slow_until;
+	msec last_arrival;   /* keeps the messages of the link in order */
+};
+
+enum pool_message_kind { POOL_COMMAND, POOL_QUERY, POOL_ANSWER, POOL_CHANGE };
+
+/* What a request means for the model. */
+struct pool_intent {
+	enum { INTENT_OTHER, INTENT_CLAIM, INTENT_FAILURE } kind;
+	uint32_t limit;   /* of a claim: the worker's own; of a failure: the one in force */
+	uint8_t job;
+	uint64_t attempt;
+	struct work_failure failure;   /* only the size of its error counts */
+};
+
+struct pool_message {
+	enum pool_message_kind kind;
+	struct pool_worker *worker;
+	uint64_t link;
+	msec arrives_at;
+	struct pool_intent intent;
+	struct job_answer answer;
+	struct buffer bytes;
+};
+
+/* The phases of a run. Only the first has random faults. */
+enum pool_phase { PHASE_FAULTS, PHASE_FATAL_JOB, PHASE_BAD_JOB, PHASE_BROKEN_WORKER, PHASE_DELAY };
+
+struct pool_world {
+	enum pool_phase phase;
+	uint64_t fatal_revision;   /* of job 0; it kills its worker, or in PHASE_BAD_JOB fails its batch */
+	msec due_at;               /* of job 0 in PHASE_DELAY */
+	struct rng rng;
+	msec now, leaderless_until;
+	msec upgraded_at;          /* the members have only the commands of 0.7 before */
+	struct store_settings edited;
+	bool is_on_hold;
+	struct state queue;
+	uint64_t position, last_id;
+	struct queued_job job[JOBS];
+	struct pool_worker worker[WORKERS_MAX];
+	struct pool_message message[MESSAGES_MAX];
+	size_t workers, messages;
+	uint64_t *count;
+	bool is_verbose;
+	const char *failure;
+};
+
+#endif

@@ -32,7 +32,7 @@
 #define TICK 20 /* msec, as are the next three */
 #define RESEND_AFTER 4000
 #define FAULTS_UNTIL 40000
-#define FINISH_WITHIN 180000
+#define FINISH_WITHIN 600000 /* one caller of a totally ordered group takes about a second for each record */
 
 enum leases_counter { CLAIMED, GIVEN, ACKS, RENEWALS, LOST, REPEATED, CANCELS, RESTORED, REWINDS, ISOLATIONS, COUNTERS };
 
@@ -76,7 +76,7 @@ struct leases_world {
 	struct group_mode mode;
 	bool has_faults; /* otherwise no lease expires, and only a reported failure counts an attempt */
 	bool has_rewinds, has_group;
-	size_t workers;
+	size_t callers, workers;
 	struct model_actor actor[CALLERS + WORKERS];
 	struct model_record record[RECORDS];
 	uint64_t offered, ids, tickets, term;
@@ -203,6 +203,8 @@ static void resend(struct leases_world *world, struct model_actor *caller)
 {
 	caller->sends++;
 	caller->act_at = world->sim->now + (is_disturbed(world, 3) ? (msec)draw(world, RESEND_AFTER) : RESEND_AFTER);
+	if (world->heal_at != 0)
+		caller->act_at = world->sim->now + 200;
 	send_query(world, caller->id, caller->copy);
 }
 
@@ -239,7 +241,7 @@ static void claim(struct leases_world *world, struct model_actor *caller)
 static void report(struct leases_world *world, struct model_actor *caller)
 {
 	struct stream_lease_request request = {STREAM_LEASE_ACK, .failure = WORK_FAILURE(1)};
-	uint64_t choice = draw(world, 8);
+	uint64_t choice = world->heal_at != 0 ? 0 : draw(world, 8);
 
 	request.kind = choice < 3 ? STREAM_LEASE_RENEW : choice == 3 ? STREAM_LEASE_RELEASE : STREAM_LEASE_ACK;
 	if (request.kind == STREAM_LEASE_ACK && world->record[caller->hold[caller->holds - 1].lease.offset].failures > 0)
@@ -364,7 +366,8 @@ static void on_batch(struct leases_world *world, struct model_actor *worker, con
 	for (uint64_t offset = fact->sequence; offset < fact->sequence + fact->count; offset++) {
 		struct model_hold hold = {.lease.offset = offset,
 			.link = fact->link,
-			.ends_at = world->sim->now + (msec)draw(world, is_disturbed(world, 4) ? 8000 : 400)};
+			.ends_at = world->sim->now +
+				(msec)draw(world, world->heal_at != 0 || is_disturbed(world, 4) ? 8000 : 400)};
 
 		hold.valid_until = lease_of(world, worker, &hold);
 		if (worker->holds == HOLDS_MAX || hold.valid_until <= world->sim->now) {
@@ -460,7 +463,10 @@ static void operate(struct leases_world *world, enum group_operation_kind kind)
 	sim_turn(world->sim, node);
 }
 
-/* The leader keeps its members, but cannot commit the expiry. Independent faults rarely combine in this way. */
+/*
+ * The leader keeps its members, but cannot commit the expiry. Callers then renew at its successor. Independent faults rarely
+ * combine in this way.
+ */
 static void isolate_at_expiry(struct leases_world *world, const struct crew *crew, size_t leader)
 {
 	msec due;
@@ -473,6 +479,8 @@ static void isolate_at_expiry(struct leases_world *world, const struct crew *cre
 		sim_cut(world->sim, other, leader, other != leader);
 	}
 	world->heal_at = world->sim->now + 6000;
+	for (size_t n = 0; n < CALLERS; n++)
+		world->actor[n].act_at = world->sim->now + 500;
 	world->count[ISOLATIONS]++;
 }
 
@@ -551,7 +559,7 @@ static void on_tick(struct sim *sim, void *subject)
 		sim_heal(sim);
 	}
 	tick_leader(world);
-	for (size_t n = 0; n < CALLERS; n++)
+	for (size_t n = 0; n < world->callers; n++)
 		tick_caller(world, &world->actor[n]);
 	stream_cluster_step_disks(&world->stream);
 	for (size_t place = 0; place < world->stream.cluster.members; place++)
@@ -616,6 +624,7 @@ static void choose_workload(struct leases_world *world)
 	world->mode.retry.attempts = ATTEMPTS;
 	world->has_faults = draw(world, 5) > 0;
 	world->has_rewinds = draw(world, 2) == 0;
+	world->callers = draw(world, 3) == 0 ? 1 : CALLERS;
 	world->workers = draw(world, WORKERS + 1);
 	world->ttl_max = draw(world, 4) == 0 ? 25000 : 4000;
 	for (struct model_record *record = world->record; record < world->record + RECORDS; record++) {

@@ -65,7 +65,7 @@ struct stream_claim {
 	uint64_t replaced; /* a holder that is cancelled first; 0: none */
 	uint64_t count; /* at most so many records; from 1 */
 	msec wait; /* for the first record */
-	/* The rest creates a group that does not exist. Otherwise only a filter or an order counts, and must match if it is set. */
+	/* The rest creates a missing group. Otherwise only the filter and the order count; if set, they must match. */
 	struct bytes label; /* the group's name as text */
 	enum claim_start start;
 	uint64_t start_value;
@@ -86,7 +86,7 @@ enum stream_lease_verdict {
 	STREAM_LEASE_NO_GROUP, /* CLAIM: the stream lets no claim create one. Otherwise: every lease is lost */
 	STREAM_LEASE_CONFLICT, /* CLAIM: the group has another filter or order */
 	STREAM_LEASE_NO_ROOM, /* for another group, or for another request that waits */
-	STREAM_LEASE_REPEATED /* CLAIM: an answer was lost, or the group is not ready. Claim again, with this holder as `replaced` */
+	STREAM_LEASE_REPEATED /* CLAIM: its answer was lost, or the group is not ready. Claim again, with `replaced` set */
 };
 
 enum stream_lease_outcome {

@@ -190,8 +190,8 @@ static int retry_jobs(struct bulk_change *batch)
 		return status;
 	if (batch->changed >= keys)
 		return EXIT_YES;
-	report("not-found", NULL, "requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not %s",
-		batch->changed, keys, is_now ? "waiting for their next attempt" : "in 'ls --failed -o key'");
+	report("not-found", NULL, "requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not %s", batch->changed, keys,
+		is_now ? "waiting for their next attempt" : "in 'ls --failed -o key'");
 	return EXIT_NO;
 }
 

@@ -7,8 +7,8 @@
  *      a claim     A tries_max of 0 stands for the queue's attempts, and PQUEUE_UNLIMITED for none. The result has the terms.
  *      a failure   The queue ignores the worker's delay, and computes one. It is kept in `due`, as for a push with a delay.
  *
- * The pause, the errors and the count of finished jobs are in snapshots and in the hash, but not in backups. A restore keeps the
- * pause and the count of its target.
+ * The pause, the errors and the count of finished jobs are in snapshots and in the hash, but not in backups. A restore keeps
+ * the pause and the count of its target.
  */
 #ifndef COLLECTIONS_PQUEUE_CONTROL_H
 #define COLLECTIONS_PQUEUE_CONTROL_H
@@ -31,14 +31,14 @@ struct pqueue_terms {
 	uint32_t backoff; /* msec; positive */
 };
 
-/* Reads them from the result of lease_claim or lease_get_claimed. Returns false if the queue lacks the commands of this file. */
+/* Reads them from the result of lease_claim or lease_get_claimed. false: the queue lacks the commands of this file. */
 bool pqueue_terms_read(const struct result *result, struct pqueue_terms *out);
 
 /* Like lease_fail, with a rejection, a delay or an error text. The text is cut, and is left out if the key leaves no room. */
 void pqueue_fail_with(struct buffer *out, struct bytes key, const struct id *holder, const struct work_failure *failure);
 /*
- * Queues those of the jobs that wait for their next attempt, with their attempts, and leaves all others alone. keys: a sequence.
- * count: jobs that were queued.
+ * Queues those of the jobs that wait for their next attempt, with their attempts, and leaves all others alone.
+ * keys: a sequence. count: jobs that were queued.
  */
 void pqueue_retry_now(struct buffer *out, struct bytes keys);
 
@@ -69,8 +69,8 @@ enum pqueue_settlement { PQUEUE_RENEWS, PQUEUE_ACKNOWLEDGES, PQUEUE_FAILS, PQUEU
 
 void pqueue_lease_put(struct buffer *leases, struct bytes key, const struct id *holder); /* for pqueue_settle */
 /*
- * Renews or ends up to BATCH_HELD_MAX leases; only PQUEUE_FAILS uses the failure. Any but PQUEUE_RENEWS also ends a revoked claim.
- * DONE with one value, which has a byte for each lease: 1 if it held, and otherwise 0. count: those that held.
+ * Renews or ends up to BATCH_HELD_MAX leases; only PQUEUE_FAILS uses the failure. It ends a revoked claim too, unless it
+ * renews. DONE with one value, which has a byte for each lease: 1 if it held, and otherwise 0. count: those that held.
  */
 void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct bytes leases,
 	const struct work_failure *failure);
@@ -80,8 +80,8 @@ void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct
 #define PQUEUE_PAUSE_POLL 100 /* msec between two pqueue_get_pause, because the start of a backoff is no change */
 
 /*
- * During a pause, claims and takes find no job. NOTHING: the queue was in that state already. To wake waiting workers, the end of
- * a pause reports a ready job as put.
+ * During a pause, claims and takes find no job. NOTHING: the queue was in that state already. To wake waiting workers, the
+ * end of a pause reports a ready job as put.
  */
 void pqueue_pause(struct buffer *out);
 void pqueue_resume(struct buffer *out);

@@ -132,6 +132,8 @@ serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 	run -76 mosaik pqueue pause old
 	run -76 mosaik pqueue pause old -w 1m
 	mosaik pqueue push old 1 a x
+	run -76 mosaik pqueue work old --reject-on 65 -- touch ran
+	[ ! -e ran ]
 	background mosaik pqueue work old -- false 2>work.err
 	eventually grep -q "'a', attempt 1: exit status 1; retrying in 1 s" work.err
 	mosaik pqueue rm old a

@@ -96,9 +96,9 @@ void job_command_work(struct command_slot *runner, const struct job_pool *pool, 
 {
 	const struct command_style *style = runner->command->style;
 	struct buffer input = {0}, value = {0};
-	const char *refusal = NULL;
+	const char *refusal = frame_job(style, framing, &pool->options.shape, slot, &input);
 
-	for (const struct job_slot *job = slot; job != NULL && refusal == NULL; job = job->next)
+	for (const struct job_slot *job = slot->next; job != NULL && refusal == NULL; job = job->next)
 		refusal = frame_job(style, framing, &pool->options.shape, job, &input);
 	if (style->protocol == WORKER_NONE && style->batch.size == 0)
 		export_job(&pool->options.shape, slot, &value);

@@ -12,7 +12,6 @@
 #include "cmd/mosaik-consume/resume.h"
 #include "cmd/shared/session/refusal.h"
 #include "node/node_refusal.h"
-#include "streams/protocol/stream_wire.h"
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */
 #define TURN_BATCHES 64                  /* facts handled in one turn, before the network is served again */
@@ -89,7 +88,7 @@ static void write_batch(struct consume *consume, const struct streams_fact *fact
 
 static void run_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
 {
-	uint64_t size = (fact->tries & STREAM_TRIES_ALONE) != 0 ? 1 : consume->settings.style.batch.size;
+	uint64_t size = consume->worker.solo.state == SOLO_RUNNING ? 1 : consume->settings.style.batch.size;
 
 	if (consume->worker.is_on && count < fact->count)
 		worker_return(&consume->worker, consume_node(consume),

@@ -283,7 +283,8 @@ static const struct verb pqueue_verbs[] = {
 		"Exit with status 1 if no job is ready; -w waits for one."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_ENTRIES, .other = verb_encode_take},
 	{{"work", "STORE -- CMD...", "run CMD for every job",
-		"id retry attempts parallel count max job-timeout idle arg persistent persistent-json reject-on batch batch-wait drain",
+		"id retry attempts parallel count max job-timeout idle arg persistent persistent-json drain "
+		"reject-on batch batch-wait",
 		"Run CMD for every job, with the value on stdin, and wait for more. A job whose\n"
 		"CMD fails is retried. SIGTERM lets running jobs finish; a second stops them.\n"
 		"Example: mosaik-pqueue work jobs -P 4 --attempts 3 --arg -- ./build"}, .action = VERB_DO_WORK},

@@ -66,7 +66,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		api_fail(&task->error, 410, "lost",
 			"the lease has ended: it expired, or its job was finished, changed or removed%s",
 			task->request.action == API_DO_RENEW_JOB && task->handle.length > 0
-				? "; stop the work, and then call release to free the key"
+				? "; stop the work, and then call fail to free the key"
 				: "");
 	} else if (task->request.action == API_DO_RENEW_JOB) {
 		json_put_open(&task->output, NULL, '{');

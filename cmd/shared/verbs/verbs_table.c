@@ -293,10 +293,10 @@ static const struct verb pqueue_verbs[] = {
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},
 	{{"retry", "STORE KEY...|-|--all", "requeue failed jobs (- is stdin)", WRITES " all now",
 		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
-		"not that of a failed job. With -, read the keys from stdin. With --now, end the\n"
-		"backoff of these waiting jobs instead; without a KEY, of all."}, .action = VERB_DO_RETRY},
+		"not that of a failed job. With -, read the keys from stdin. With --now, end\n"
+		"the backoff of these waiting jobs instead; without a KEY, of all."}, .action = VERB_DO_RETRY},
 	{{"pause", "STORE", "start no more jobs", WRITES,
-		"Give no job to any worker until resume. Running jobs finish, and pushes succeed.\n"
+		"Give no job to any worker until resume. Running jobs finish; pushes succeed.\n"
 		"With -w DUR, also wait until no job runs."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_pause},
 	{{"resume", "STORE", "end a pause", WRITES,

@@ -340,8 +340,8 @@ void task_call(struct task *task, struct client_request request)
 {
 	request.bytes = buffer_bytes(&task->command);
 	if (request.bytes.size > GROUP_COMMAND_MAX) {
-		api_fail(&task->error, 400, "too-large", "the keys and values of a request exceed the limit of %u bytes",
-			GROUP_COMMAND_MAX);
+		api_fail(&task->error, api_route_media(task->request.route) == API_TAKES_JSON ? 400 : 413, "too-large",
+			"the keys and values of a request exceed the limit of %u bytes", GROUP_COMMAND_MAX);
 		task_finish(task);
 	} else if (task_now(task) >= task->deadline) {
 		task_fail(task, ERROR_CANCELLED);

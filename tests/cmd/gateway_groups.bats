@@ -22,9 +22,9 @@ is_empty() { post 404 stream/s/claim '{"as":"g"}' '*"not-found"*'; }
 group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 
 @test "any gateway renews, releases, fails or acknowledges a lease, and only fail counts an attempt" {
-	start
+	start '--keep 1G --attempts 2'
 	post 200 stream/s/append.lines $'a\nb'
-	claim '"attempts":2'
+	claim
 	[[ $reply == *'"seq":0,"data":"a","try":1,'* ]]
 	socket=other
 	post 200 stream/s/renew "$(lease_of "$reply")" '{"lease":*,"valid_ms":3420000}'
@@ -47,7 +47,7 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 	start
 	seq 0 7 | mosaik-produce --replicated s
 	for _ in {1..20}; do
-		claim '"count":8,"attempts":5'
+		claim '"count":8'
 		if [[ $seqs == *5* ]]; then post 200 stream/s/fail "{$leases,\"reject\":true}"; else post 200 stream/s/ack "{$leases}"; fi
 		! group_has backlog 0 || break
 	done

@@ -209,7 +209,7 @@ def administer_groups(call: Gateway) -> None:
 
 
 def use_leases(call: Gateway) -> None:
-    one = call("stream claim", as_="leases", from_=1, attempts=3, ttl=600)
+    one = call("stream claim", as_="leases", from_=1, ttl=600)
     assert (one["seq"], one["try"]) == (1, 1)
     call("stream renew release", lease=one["lease"])
     assert call("stream ack", 410, leases=[one["lease"]])["found"] == [{"index": 0}]

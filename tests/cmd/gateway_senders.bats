@@ -41,12 +41,12 @@ sender() {
 }
 
 @test "a plain body above one append gets 413, and nothing of it is stored" {
-	daemon 'stream s --keep 1G'
+	daemon 'stream s --keep 1G' 'pqueue q'
 	gateway g
 	seq 65537 >many
 	printf '%600000s\n' a b >large
 	for body in many large; do get 413 stream/s/append.lines --data-binary @$body; done
-	get 413 stream/s/append.raw --data-binary @large
+	for route in stream/s/append.raw pqueue/q/add.raw; do get 413 $route --data-binary @large; done
 	post 200 stream/s/info '' '*"next":0,*'
 }
 

@@ -11,8 +11,10 @@
  *   nats batch PORT SUBJECT WINDOW          the same as one fast-ingest batch, with cumulative acknowledgements (server 2.14)
  *   nats pull PORT STREAM.NAME COUNT POLICY prints COUNT messages of a pull consumer whose ack_policy is none or all
  *   nats confirm PORT RESULT COUNT SUBJECT  as ping, but each round trip ends with that acknowledgement
+ *   nats claims PORT STREAM.NAME POLICY ... workers of a pull consumer whose ack_policy is explicit or all; see claims.h
  *
- * The server says INFO in clear text, then TLS begins. Writes are batched: what one read(2) brought leaves at once, as
+ * The server says INFO in clear text, then TLS begins if the server requires it.
+ * Writes are batched: what one read(2) brought leaves at once, as
  * many messages as it held; what one TLS record or several that are here brought goes to stdout at once, and before anything is waited for.
  */
 #include <arpa/inet.h>
@@ -29,23 +31,26 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/bench/claims.h"
 #include "tests/bench/latency.h"
 
 enum {
 	BLOCK = 65536,
 	LINE_MAX_SIZE = 4096,
+	SUBJECT_MAX = 256,
 	ROOM = 4 * BLOCK,
 	TRIP = 99,  /* and a line end, where there are lines */
 	PULL_SIZE = 5000 /* messages of one pull request */
 };
 
 static const char hello[] = "CONNECT {\"verbose\":false,\"pedantic\":false,\"tls_required\":true,\"echo\":false}\r\n";
+static const char required[] = "\"tls_required\":true";
 static const char priority[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM";
 
 /* The protocol is text, and this one server keeps to it: whatever else comes ends the program. */
 static struct {
 	int fd;
-	gnutls_session_t session;
+	gnutls_session_t session; /* NULL: without TLS */
 	char in[ROOM];
 	size_t start, end;
 	char out[ROOM];
@@ -67,7 +72,8 @@ static void flush(void)
 	size_t done = 0;
 
 	while (done < client.out_size) {
-		ssize_t sent = gnutls_record_send(client.session, client.out + done, client.out_size - done);
+		ssize_t sent = client.session ? gnutls_record_send(client.session, client.out + done, client.out_size - done)
+					      : write(client.fd, client.out + done, client.out_size - done);
 
 		if (sent == GNUTLS_E_INTERRUPTED || sent == GNUTLS_E_AGAIN)
 			continue;
@@ -105,7 +111,7 @@ static void listen_more(void)
 {
 	ssize_t got;
 
-	if (gnutls_record_check_pending(client.session) == 0)
+	if (!client.session || gnutls_record_check_pending(client.session) == 0)
 		put_lines();
 	if (client.start > 0) {
 		memmove(client.in, client.in + client.start, client.end - client.start);
@@ -115,7 +121,8 @@ static void listen_more(void)
 	if (client.end == sizeof client.in)
 		fail("a message is too long");
 	do {
-		got = gnutls_record_recv(client.session, client.in + client.end, sizeof client.in - client.end);
+		got = client.session ? gnutls_record_recv(client.session, client.in + client.end, sizeof client.in - client.end)
+				     : read(client.fd, client.in + client.end, sizeof client.in - client.end);
 	} while (got == GNUTLS_E_INTERRUPTED || got == GNUTLS_E_AGAIN);
 	if (got <= 0)
 		fail(got == 0 ? "the server closed" : gnutls_strerror((int)got));
@@ -174,23 +181,11 @@ static void synchronize(void)
 	client.ponged = false;
 }
 
-static void connect_to(const char *port)
+static void start_tls(void)
 {
 	static gnutls_certificate_credentials_t credentials;   /* of nobody, and anybody's are taken: this is loopback */
-	struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)atoi(port)),
-		.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	char info[LINE_MAX_SIZE];
-	int one = 1, status;
-	size_t size = 0;
+	int status;
 
-	client.fd = socket(AF_INET, SOCK_STREAM, 0);
-	if (client.fd < 0 || connect(client.fd, (struct sockaddr *)&address, sizeof address) != 0)
-		fail("connect");
-	setsockopt(client.fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-	do {   /* byte by byte: what follows the line belongs to TLS */
-		if (size == sizeof info || read(client.fd, info + size, 1) != 1)
-			fail("no greeting");
-	} while (info[size++] != '\n');
 	gnutls_certificate_allocate_credentials(&credentials);
 	gnutls_init(&client.session, GNUTLS_CLIENT);
 	gnutls_priority_set_direct(client.session, priority, NULL);
@@ -201,6 +196,26 @@ static void connect_to(const char *port)
 	} while (status < 0 && !gnutls_error_is_fatal(status));
 	if (status < 0)
 		fail(gnutls_strerror(status));
+}
+
+static void connect_to(const char *port)
+{
+	struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)atoi(port)),
+		.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	char info[LINE_MAX_SIZE];
+	int one = 1;
+	size_t size = 0;
+
+	client.fd = socket(AF_INET, SOCK_STREAM, 0);
+	if (client.fd < 0 || connect(client.fd, (struct sockaddr *)&address, sizeof address) != 0)
+		fail("connect");
+	setsockopt(client.fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+	do {   /* byte by byte: what follows the line belongs to TLS */
+		if (size == sizeof info || read(client.fd, info + size, 1) != 1)
+			fail("no greeting");
+	} while (info[size++] != '\n');
+	if (memmem(info, size, required, sizeof required - 1))
+		start_tls();
 	say(hello, sizeof hello - 1);
 	synchronize();
 }
@@ -340,11 +355,26 @@ static size_t print_line(const char *data, size_t size)
 	return size + 1;
 }
 
+/* Copies the reply subject of the last message, without a terminator. Returns its size. */
+static size_t reply_subject(char out[SUBJECT_MAX])
+{
+	const char *start = client.head;
+
+	for (int field = 0; field < 3; field++)
+		start += strcspn(start, " \n") + 1;
+	size_t size = strcspn(start, " \n");
+
+	if (start[size] != ' ' || size >= SUBJECT_MAX)
+		fail("no reply subject");
+	memcpy(out, start, size);
+	return size;
+}
+
 /* Keeps two pull requests open. With the policy "all", it acknowledges once for each, and awaits the last confirmation. */
 static int pull(const char *consumer, size_t count, const char *policy)
 {
 	size_t size, requested = 0;
-	char text[256];
+	char text[SUBJECT_MAX];
 
 	subscribe("inbox", NULL);
 	for (size_t done = 1; done <= count; done++) {
@@ -356,8 +386,7 @@ static int pull(const char *consumer, size_t count, const char *policy)
 		print_line(data, size);
 		if ((done % PULL_SIZE != 0 && done < count) || strcmp(policy, "all") != 0)
 			continue;
-		if (sscanf(client.head, "MSG %*s %*s %255s", text) != 1)
-			fail("no reply subject");
+		text[reply_subject(text)] = '\0';
 		if (done < count) {
 			publish(text, "", 0);
 		} else {
@@ -367,6 +396,44 @@ static int pull(const char *consumer, size_t count, const char *policy)
 	}
 	put_lines();
 	return 0;
+}
+
+static struct {
+	const char *port, *consumer;
+	bool acknowledges_each;
+	char inbox[32];
+} worker;
+
+static void connect_worker(void)
+{
+	connect_to(worker.port);
+	snprintf(worker.inbox, sizeof worker.inbox, "inbox%d", getpid());
+	subscribe(worker.inbox, NULL);
+}
+
+/* The server handles acknowledgements in order, so only the last one of a batch requests a confirmation. */
+static size_t claim_and_acknowledge(size_t batch)
+{
+	char to[2 * SUBJECT_MAX], count[32];
+	size_t size;
+
+	snprintf(to, sizeof to, "$JS.API.CONSUMER.MSG.NEXT.%s %s", worker.consumer, worker.inbox);
+	publish(to, count, (size_t)snprintf(count, sizeof count, "%zu", batch));
+	flush();
+	for (size_t n = 1; n <= batch; n++) {
+		claims_note(message(&size));
+		if (n < batch && !worker.acknowledges_each)
+			continue;
+		size = reply_subject(to);
+		to[size] = '\0';
+		if (n == batch)
+			snprintf(to + size, sizeof to - size, " %s", worker.inbox);
+		publish(to, "", 0);
+	}
+	flush();
+	if (*expect("not acknowledged") != '\0')
+		fail("a message instead of a confirmation");
+	return batch;
 }
 
 static int sub(uint64_t total)
@@ -462,8 +529,14 @@ int main(int argc, char **argv)
 	if (argc < 4) {
 		fputs("usage: nats pub PORT SUBJECT | sub PORT SUBJECT READY [TOTAL] | ping PORT RESULT COUNT | pong PORT READY [COMMAND...] |\n"
 		      "            ask PORT SUBJECT [JSON] | store|batch PORT SUBJECT WINDOW | pull PORT STREAM.NAME COUNT POLICY |\n"
-		      "            confirm PORT RESULT COUNT SUBJECT\n", stderr);
+		      "            confirm PORT RESULT COUNT SUBJECT | claims PORT STREAM.NAME POLICY " CLAIMS_OPERANDS "\n", stderr);
 		return 64;
+	}
+	if (strcmp(argv[1], "claims") == 0 && argc > 8) {
+		worker.port = argv[2];
+		worker.consumer = argv[3];
+		worker.acknowledges_each = strcmp(argv[4], "explicit") == 0;
+		return claims_run(&(struct claims_client){connect_worker, claim_and_acknowledge}, argv + 5);
 	}
 	connect_to(argv[2]);
 	if (strcmp(argv[1], "pub") == 0)

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "core/wire/json_scan.h"
+
 #define REPLACEMENT "\xEF\xBF\xBD"   /* U+FFFD in UTF-8 */
 
 static uint8_t *escape_byte(uint8_t *out, uint8_t byte)
@@ -25,12 +27,13 @@ static uint8_t *escape_byte(uint8_t *out, uint8_t byte)
 uint8_t *jsontext_escape(uint8_t *out, struct bytes utf8)
 {
 	for (size_t i = 0; i < utf8.size; i++) {
-		uint8_t byte = utf8.data[i];
+		size_t plain = json_plain_size(bytes_of(utf8.data + i, utf8.size - i));
 
-		if (byte >= 0x20 && byte != '"' && byte != '\\')
-			*out++ = byte;
-		else
-			out = escape_byte(out, byte);
+		memcpy(out, utf8.data + i, plain);
+		out += plain;
+		i += plain;
+		if (i < utf8.size)
+			out = escape_byte(out, utf8.data[i]);
 	}
 	return out;
 }

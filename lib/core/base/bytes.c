@@ -113,13 +113,11 @@ void bytes_put_hex(char *out, struct bytes data)
 /* Returns -1 if c is not a hex digit. We do not use isxdigit and strtol because they depend on the locale. */
 static int hex_value(uint8_t c)
 {
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	if (c >= 'A' && c <= 'F')
-		return c - 'A' + 10;
-	return -1;
+	/* Each value plus 1. The CPU would mispredict comparisons, because the digits of an id are random. */
+	static const uint8_t values[256] = {['0'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, ['a'] = 11, 12, 13, 14, 15, 16,
+		['A'] = 11, 12, 13, 14, 15, 16};
+
+	return values[c] - 1;
 }
 
 bool bytes_get_hex(struct bytes text, uint8_t *out)

@@ -5,6 +5,8 @@
 
 #include "core/base/check.h"
 
+#define EACH_BYTE UINT64_C(0x0101010101010101)
+
 enum { ENDS_WORD = 1, ENDS_RUN_IN_STRING = 2, ENDS_RUN_IN_BRACKETS = 4 };
 
 static const uint8_t byte_roles[256] = {
@@ -104,6 +106,27 @@ bool json_word(struct json_scan *scan)
 		}
 	}
 	return false;
+}
+
+/* Whether any of the 8 bytes is less than `limit`, which is at most 128. */
+static bool has_byte_below(uint64_t word, uint8_t limit)
+{
+	return ((word - EACH_BYTE * limit) & ~word & EACH_BYTE * 0x80) != 0;
+}
+
+size_t json_plain_size(struct bytes text)
+{
+	size_t size = 0;
+
+	for (uint64_t word; text.size - size >= sizeof word; size += sizeof word) {
+		memcpy(&word, text.data + size, sizeof word);
+		if (has_byte_below(word, ' ') || has_byte_below(word ^ EACH_BYTE * '"', 1) ||
+			has_byte_below(word ^ EACH_BYTE * '\\', 1))
+			break;
+	}
+	while (size < text.size && text.data[size] >= ' ' && text.data[size] != '"' && text.data[size] != '\\')
+		size++;
+	return size;
 }
 
 /* ---- the end of a value ---- */

@@ -45,6 +45,9 @@ const char *json_number(struct json_scan *scan);
 /* Skips true, false or null. Returns false if none of them is there. */
 bool json_word(struct json_scan *scan);
 
+/* Returns the size of the prefix that a string contains unescaped: no quote, backslash or control character. */
+size_t json_plain_size(struct bytes text);
+
 /* Reads what follows a backslash. Writes the character to `out` as UTF-8 and returns its size, 0 if it is no valid escape. */
 size_t json_escape(struct json_scan *scan, uint8_t out[4]);
 

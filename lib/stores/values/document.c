@@ -139,8 +139,7 @@ static void put_escaped(struct bytes text, struct buffer *out)
 		const char *found;
 		char escape[8];
 
-		while (i < text.size && text.data[i] >= 0x20 && text.data[i] != '"' && text.data[i] != '\\')
-			i++;
+		i += json_plain_size(bytes_of(text.data + i, text.size - i));
 		buffer_append(out, bytes_of(text.data + from, i - from));
 		if (i == text.size)
 			break;
@@ -159,14 +158,12 @@ static bool read_string(struct reader *reader, struct buffer *out)
 	struct json_scan *scan = &reader->scan;
 
 	for (;;) {
-		const uint8_t *from = scan->at, *to = from;
+		const uint8_t *from = scan->at;
 		uint8_t decoded[4];
 		size_t size;
 
-		while (to < scan->end && *to >= 0x20 && *to != '"' && *to != '\\')
-			to++;
-		scan->at = to;
-		buffer_append(out, bytes_of(from, (size_t)(to - from)));
+		scan->at += json_plain_size(bytes_of(from, (size_t)(scan->end - from)));
+		buffer_append(out, bytes_of(from, (size_t)(scan->at - from)));
 		if (scan->at == scan->end)
 			return fail(reader, "a string has no closing quote");
 		if (json_take_here(scan, '"'))

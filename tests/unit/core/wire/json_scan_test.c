@@ -69,12 +69,30 @@ static void items_are_listed_as_written(void **unused)
 	assert_false(json_next_member(&(struct bytes){(const uint8_t *)"{\"a\":}", 6}, &name, &item));
 }
 
+static void a_plain_prefix_ends_at_the_first_byte_that_needs_an_escape(void **state)
+{
+	uint8_t text[19];
+
+	(void)state;
+	for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
+		for (size_t at = 0; at < sizeof text; at++) {
+			bool is_plain = byte >= ' ' && byte != '"' && byte != '\\';
+
+			memset(text, at % 2 == 0 ? ' ' : 0xFF, sizeof text);
+			text[at] = (uint8_t)byte;
+			assert_int_equal(json_plain_size(bytes_of(text, sizeof text)), is_plain ? sizeof text : at);
+			assert_int_equal(json_plain_size(bytes_of(text, at)), at);
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_value_ends_outside_strings_and_brackets),
 		cmocka_unit_test(other_stops_name_their_cause),
 		cmocka_unit_test(items_are_listed_as_written),
+		cmocka_unit_test(a_plain_prefix_ends_at_the_first_byte_that_needs_an_escape),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,7 +46,8 @@ static const char *post(const char *verb, const char *json)
 	static char text[ROOM];
 	const char *body = NULL;
 	int length = snprintf(text, sizeof text,
-		"POST /v1/stream/%s/%s HTTP/1.1\r\nHost: 127.0.0.1:%s\r\nAuthorization: Bearer %s\r\nContent-Length: %zu\r\n\r\n%s",
+		"POST /v1/stream/%s/%s HTTP/1.1\r\nHost: 127.0.0.1:%s\r\nAuthorization: Bearer %s\r\n"
+		"Content-Length: %zu\r\n\r\n%s",
 		stream, verb, port, token, strlen(json), json);
 
 	if (write(fd, text, (size_t)length) != length)
@@ -71,7 +72,7 @@ static size_t claim_and_acknowledge(size_t batch)
 
 	snprintf(json, sizeof json, "{\"as\":\"%s\",\"count\":%zu,\"wait\":10,\"ttl\":30}", group, batch);
 	const char *at = post("claim", json);
-	char *end = stpcpy(json, "{\"leases\":[");
+	char *end = json + snprintf(json, sizeof json, "{\"leases\":[");
 
 	for (; (at = strstr(at, "\"data\":\"")) != NULL; count++) {
 		claims_note(at + strlen("\"data\":\""));

@@ -99,7 +99,7 @@ static bool check_route(const struct http_request *request, struct api_error *er
 	if (request->query.count > (api_request_takes_priority(request->path) ? 1 : 0) ||
 		(request->query.count > 0 && strcmp(request->query.name, "priority") != 0))
 		return api_fail(error, 400, "route",
-			"the only query is ?priority= of add.raw; other operands and options belong in the body");
+			"a URL must have no query, except ?priority= of add.raw; operands and options belong in the body");
 	return is_post(request) || is_document(request->path) || inspections_serve(request->path) ||
 		api_fail(error, 400, "route",
 			"use POST /v1/KIND/NAME/VERB, or GET /v1/status, /v1/graph, /v1/locks, "

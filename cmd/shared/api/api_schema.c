@@ -165,7 +165,7 @@ static void put_plain(const struct api_rule *rule, struct buffer *out)
 		put_bounded(rule, out);
 }
 
-/* Generated clients handle one type best, so only a limit that `edit` can remove is also described as a string. */
+/* Generated clients handle one type best, so only a setting that needs a word is also described as a string. */
 static void put_setting(enum api_action action, enum setting setting, struct buffer *out)
 {
 	const struct setting_row *row = &setting_rows[setting];
@@ -173,7 +173,8 @@ static void put_setting(enum api_action action, enum setting setting, struct buf
 
 	if (row->form == SETTING_AS_RETENTION)
 		rule = (struct api_rule){row->name, SYNTAX_DURATION, 0, API_NUMBER_MAX};
-	if (action != API_DO_EDIT || !(row->traits & (SETTING_TAKES_NONE | SETTING_TAKES_INF))) {
+	if (row->form != SETTING_AS_RETENTION && !(row->traits & SETTING_TAKES_INF) &&
+		!(action == API_DO_EDIT && (row->traits & SETTING_TAKES_NONE))) {
 		put_bounded(&rule, out);
 		return;
 	}

@@ -188,6 +188,8 @@ static int retry_jobs(struct bulk_change *batch)
 	pages_fini(&pages);
 	if (status != EXIT_YES && status != EXIT_NO)
 		return status;
+	if (batch->wants_all && !batch->settings->selection.all && batch->changed == 0)
+		return EXIT_NO;
 	if (batch->changed >= keys)
 		return EXIT_YES;
 	report("not-found", NULL, "requeued %" PRIu64 " of %" PRIu64 " jobs: the other keys are not %s", batch->changed, keys,

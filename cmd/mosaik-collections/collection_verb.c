@@ -223,6 +223,8 @@ static const char *operand_hint(enum collection_kind kind, const struct verb *ve
 {
 	if (options_has_word("del rm", verb->row.name))
 		return "to delete the whole store, use 'destroy STORE'";
+	if (strcmp(verb->row.name, "dismiss") == 0)
+		return "to remove a failed job, use 'rm STORE KEY'";
 	return kind == COLLECTION_PQUEUE ? "'create STORE' creates a queue, and 'work STORE -- CMD' runs the jobs"
 					 : "'create STORE' creates a store";
 }

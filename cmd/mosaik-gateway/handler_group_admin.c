@@ -87,7 +87,7 @@ static const struct {
 		"omit it, or run 'mosaik stream trim'"},
 	[ADMIN_FULL] = {409, "full", "the stream has no room for another consumer group; delete one"},
 	[ADMIN_STILL_RUNNING] = {504, "deadline", "the consumer group is on hold, but some of its records still run"},
-	[ADMIN_RESUMED] = {409, "busy", "the consumer group was resumed while this request waited"},
+	[ADMIN_RESUMED] = {409, "mismatch", "the consumer group was resumed during the wait, so records may run"},
 };
 
 static void finish(struct task *task, const struct consumer_admin *admin)

@@ -44,6 +44,7 @@ static const struct option_row rows[] = {
 	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing one with other limits"},
 	{0, "as", OPTION_TEXT, FIELD(group, const char *), "GROUP", NULL, "change this consumer group, not the stream"},
 	{0, "now", OPTION_FLAG, FIELD(now, bool), NULL, NULL, "end the wait of delayed records instead"},
+	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "select all records, and succeed if there is none"},
 	{0, "delayed", OPTION_FLAG, FIELD(delayed, bool), NULL, NULL, "list records that wait for a retry instead"},
 	{.name = NULL},
 };
@@ -63,8 +64,10 @@ static const struct stream_row subcommands[] = {
 	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
 	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "delayed local columns id"}, verbs_failed,
 		1, 2},
-	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "now id"}, verbs_retry, 2, 3},
-	{{"dismiss", "STREAM GROUP [N|-]", "clear lost and failed records, or offset N", .options = "id"}, verbs_dismiss, 2, 3},
+	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "now all id"}, verbs_retry, 2,
+		3},
+	{{"dismiss", "STREAM GROUP [N|-]", "clear lost and failed records, or offset N", .options = "all id"}, verbs_dismiss, 2,
+		3},
 	{{"pause", "STREAM GROUP", "stop delivering to a consumer group", .options = "id",
 		 .page = "Deliver no record to GROUP until 'resume'. Its members stay connected.\n"
 			 "With -w, wait until they have finished the records that they hold."},

@@ -12,7 +12,7 @@ struct stream_settings {
 	struct texts where;
 	uint64_t expect;
 	struct vote_settings vote;
-	bool force, if_absent, from_survivors, local, follow, ordered, now, delayed;
+	bool force, if_absent, from_survivors, local, follow, ordered, now, all, delayed;
 };
 
 /* One subcommand on one stream. */

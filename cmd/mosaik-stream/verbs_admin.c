@@ -79,8 +79,8 @@ static int report_verdict(struct stream_client *client)
 			admin->result.running);
 		return EXIT_DEADLINE;
 	case ADMIN_RESUMED:
-		report("busy", NULL, "consumer group '%s' was resumed while this command waited", group);
-		return EXIT_TEMPORARY;
+		report("mismatch", NULL, "consumer group '%s' was resumed during the wait, so records may run", group);
+		return EXIT_NO;
 	default:
 		report_refusal(client->invocation->name, group, admin);
 		return EXIT_DATA;

@@ -36,10 +36,11 @@ static struct retry_policy policy_of(const struct store_settings *settings)
 
 static void warn_if_deleted(const struct consumer_admin *admin, const char *verb)
 {
-	const struct origin wanted = admin->order.position;
+	const struct origin position = admin->order.position;
+	uint64_t wanted = position.kind == ORIGIN_RECORD ? position.value : admin->offset - admin->result.lost;
 
-	if (admin->has_changed && wanted.kind == ORIGIN_RECORD && wanted.value < admin->offset)
-		warn("offset %" PRIu64 " is no longer retained: the group %s at %" PRIu64, wanted.value, verb, admin->offset);
+	if (admin->has_changed && wanted < admin->offset)
+		warn("offset %" PRIu64 " is no longer retained: the group %s at %" PRIu64, wanted, verb, admin->offset);
 }
 
 int verbs_create_group(const struct stream_invocation *invocation)
@@ -145,6 +146,8 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 	struct buffer offsets = {0};
 	struct stream_client client;
 
+	if (invocation->settings->all && invocation->count > 1)
+		usage_error("%s takes either --all or offsets", invocation->verb);
 	if (is_listed)
 		offset_list_read(&offsets);
 	else if (invocation->count > 1)
@@ -155,7 +158,7 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 	order.operation.offsets = buffer_bytes(&offsets);
 	(void)open_and_run(&client, invocation, order, NO_POSITION);
 	*out = client.admin.result;
-	if (client.status == EXIT_YES && out->records + out->lost < (is_listed ? count : 1)) {
+	if (client.status == EXIT_YES && !invocation->settings->all && out->records + out->lost < (is_listed ? count : 1)) {
 		if (is_listed)
 			report("not-found", NULL,
 				"%s %" PRIu64 " of %zu records: the other offsets are not those of %s records",

@@ -92,6 +92,9 @@ fail_records() { # COUNT OPTION...
 	stream retry g --now
 	eventually group_has delayed,backlog '0 0'
 	run -1 stream retry g --now
+	stream retry g --now --all
+	stream dismiss g --all
+	run -64 stream retry g --all 1
 	prints 'a b b a' cat ran
 }
 
@@ -116,6 +119,19 @@ fail_records() { # COUNT OPTION...
 	stream resume g
 	stream resume g
 	eventually prints 'a b' cat ran
+}
+
+@test "pause -w waits for a command from before a rewind" {
+	replica 1 --expect 1
+	exec 8>gate && flock 8
+	member
+	publish a
+	eventually grep -qx a ran
+	mosaik-stream pause orders g -W "$(scaled 60)"
+	stream rewind g end
+	run -124 mosaik-stream pause orders g -w 12 -W "$(scaled 60)" # longer than a member has to reconnect
+	flock -u 8
+	stream pause g
 }
 
 @test "a hold and a policy survive the loss of the leader and a restart of all replicas" {

@@ -258,6 +258,8 @@ static void on_result(struct consumer_admin *admin, msec now, struct bytes answe
 		admin->phase = ADMIN_AT_GROUP;
 	} else {
 		admin->has_changed = true;
+		if (admin->order.operation.kind == OPERATION_REWIND)
+			admin->offset += admin->result.lost;
 		if (admin->order.idle_until != 0)
 			await_idle(admin, now);
 		else

@@ -221,10 +221,11 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 			account_set_block(account, record, BLOCK_DISMISSED); /* this run stores dead letters */
 		if (record->due_date != 0)
 			crew_restore_delay(crew, now, record);
-		if (record->holder != 0 && !record->is_leased && !crew_is_ordered(crew))
+		if (record->holder != 0 && !record->is_leased && !crew_is_ordered(crew)) {
 			crew->reclaim_until = now + RECLAIM_WITHIN;
+			crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
+		}
 	}
-	crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
 	crew_leases_restore(crew, now);
 	await_members(crew, now);
 	crew_callers_restore(crew, now);
@@ -365,7 +366,7 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	if (how->has_parted)
 		crew_take(worker, now, how->given);
 	left = worker->held_count;
-	if (left > 0 && !how->has_parted)
+	if ((left > 0 || worker->carried_links > 0) && !how->has_parted)
 		crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
 	crew_lease_leave(worker, how);
 	crew_take_back(worker, now, how);

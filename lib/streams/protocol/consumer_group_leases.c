@@ -8,7 +8,7 @@
  *          deposed leader cannot extend a lease beyond the wait of L2.
  *      L5  A group that replaces a deleted one delivers nothing until the leases of the deleted one have expired.
  *      L6  To wait out the leases of callers (leader_leases.c), a group adds a lessee that never reports. Its key is the
- *          duration, so that a later leader waits as long.
+ *          duration, so that a later leader waits as long. Without an order, it delays only the end of a pause's wait.
  */
 #include "streams/protocol/streams_internal.h"
 
@@ -94,15 +94,18 @@ void crew_leases_restore(struct crew *crew, msec now)
 {
 	struct bytes stored = buffer_bytes(&crew->account->lessees);
 
-	for (size_t at = 0; crew_is_ordered(crew) && at + sizeof(uint64_t) <= stored.size; at += sizeof(uint64_t))
-		if (number_table_get(&crew->lessees, bytes_get_be64(stored.data + at)) == NULL)
-			(void)add_lessee(crew, now, bytes_get_be64(stored.data + at));
+	for (size_t at = 0; at + sizeof(uint64_t) <= stored.size; at += sizeof(uint64_t)) {
+		uint64_t key = bytes_get_be64(stored.data + at);
+
+		if ((crew_is_ordered(crew) || is_duration(key)) && number_table_get(&crew->lessees, key) == NULL)
+			(void)add_lessee(crew, now, key);
+	}
 }
 
 /* L6 */
 void crew_leases_wait_out(struct crew *crew, msec now, msec until)
 {
-	if (!crew_is_ordered(crew) || until <= now)
+	if (until <= now)
 		return;
 	for (size_t i = crew->lessees.count; i-- > 0;) {
 		const struct lessee *lessee = crew->lessees.slot[i].value;
@@ -303,7 +306,7 @@ msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out)
 /* L2 */
 bool crew_leases_are_known(const struct crew *crew)
 {
-	for (size_t i = 0; i < crew->lessees.count; i++)
+	for (size_t i = 0; crew_is_ordered(crew) && i < crew->lessees.count; i++)
 		if (!((const struct lessee *)crew->lessees.slot[i].value)->has_reported)
 			return false;
 	return true;

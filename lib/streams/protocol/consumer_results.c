@@ -25,7 +25,7 @@ static bool is_open(const struct source *source)
 	return source != NULL && (source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING);
 }
 
-static struct target target_of(const struct streams *streams, link_id id)
+static struct target any_target_of(const struct streams *streams, link_id id)
 {
 	LIST_EACH_OF (const struct consumer, consumer, place, &streams->consumers) {
 		struct read_link *link = number_table_get(&consumer->reads.links, id);
@@ -41,6 +41,24 @@ static struct target target_of(const struct streams *streams, link_id id)
 			.is_current = source != NULL && source->reading == link};
 	}
 	return (struct target){.link = NULL};
+}
+
+static struct target target_of(const struct streams *streams, link_id id)
+{
+	struct target target = any_target_of(streams, id);
+
+	return target.link != NULL && target.link->abandoned > 0 ? (struct target){.link = NULL} : target;
+}
+
+void source_report_carried(struct source *source, struct outbox *out)
+{
+	if (source->leaders == NULL || !source->consumer->options.runs_commands || !stream_link_has_0_8(source->link))
+		return;
+	uint64_t links = read_state_carried_links(source->read);
+
+	if (links != source->carried_links)
+		outbox_send(out, source->link->id, stream_wire_carries(links));
+	source->carried_links = links;
 }
 
 static void note_acknowledged(const struct target *target, uint64_t next, struct outbox *out)
@@ -100,12 +118,15 @@ void consumer_taken(struct streams *streams, link_id id, uint64_t next, struct o
 
 void consumer_done(struct streams *streams, link_id id, uint64_t sequence, enum task_outcome outcome, struct outbox *out)
 {
-	struct target target = target_of(streams, id);
+	struct target target = any_target_of(streams, id);
 
 	source_lease_finish(streams, id, sequence, outcome, out);
 	if (target.link == NULL)
 		return;
+	target.link->abandoned -= target.link->abandoned > 0;
 	dedup_log_finish(&target.read->dedup, &target.link->dedup, sequence, outcome, out);
+	if (target.source != NULL && !target.is_current)
+		source_report_carried(target.source, out);
 }
 
 bool consumer_is_assigned(const struct streams *streams, link_id id, uint64_t sequence)

@@ -165,10 +165,15 @@ void dedup_link_init(struct dedup_link *link)
 	link->delivered = 0;
 }
 
-void dedup_link_fini(struct dedup_link *link)
+uint64_t dedup_link_fini(struct dedup_link *link)
 {
-	LIST_EACH_SAFE (node, after, &link->open)
-		range_free(LIST_OF(node, struct dedup_range, in_link));
+	uint64_t count = 0;
+
+	LIST_EACH_OF_SAFE (struct dedup_range, range, in_link, &link->open) {
+		count += range->count;
+		range_free(range);
+	}
+	return count;
 }
 
 uint64_t dedup_log_receive(struct dedup_log *log, struct range records, bool is_marked, bool *is_new, struct outbox *out)

@@ -47,7 +47,7 @@ void dedup_log_attach(struct dedup_log *log, link_id link, bool deduplicates);
 void dedup_log_detach(struct dedup_log *log); /* the current link is gone; its open records become unbound */
 
 void dedup_link_init(struct dedup_link *link);
-void dedup_link_fini(struct dedup_link *link); /* forgets its open records */
+uint64_t dedup_link_fini(struct dedup_link *link); /* forgets its open records, and returns their number */
 
 /*
  * Processes the longest prefix of received records that is wholly new or wholly known, and returns the offset after it.

@@ -7,7 +7,7 @@
  *          later leader has that state, and starts after the time from which the caller counts its lease.
  *      H2  A restored lease starts again. Its record is open, so it holds its key and no other.
  *      H3  In an ordered group, members get no record before an expiry is committed; the next leader would revive the lease.
- *      H4  An ordered group that drops its leases waits until they would have expired.
+ *      H4  A dropped lease counts as running until it would have expired. An ordered group delivers nothing until then.
  *      H5  A copy of a claim never takes records from its holder, whose caller may have them.
  */
 #include "streams/protocol/leader.h"

@@ -15,6 +15,7 @@ struct pending_result {
 	uint64_t request;
 	uint64_t ticket; /* of crew_note_edit */
 	struct group_result result;
+	uint64_t target; /* of a rewind; UINT64_MAX: this request has not moved the group */
 };
 
 /* ---- failed records ---- */
@@ -101,6 +102,8 @@ static uint64_t move(struct crew *crew, msec now, uint64_t wanted, struct outbox
 	uint64_t offset = u64_max(u64_min(wanted, producer->next), producer_first(producer));
 
 	crew_disconnect_members(crew, now, out); /* this can move the cursor back */
+	if (!crew_is_ordered(crew)) /* the checkpoint no longer shows a later leader that they have records */
+		crew_leases_wait_out(crew, now, crew->commit.holders_until);
 	uint64_t skipped = u64_less(offset, account->cursor);
 
 	LIST_EACH_OF (const struct open_record, record, place, &account->open) {
@@ -150,6 +153,7 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 		break;
 	case OPERATION_REWIND:
 		result.records = move(crew, now, operation->offset, out);
+		result.lost = u64_less(producer_first(crew->producer), operation->offset);
 		break;
 	}
 	return result;
@@ -163,7 +167,7 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 	if (crew == NULL)
 		return false;
 	struct crew_commit *commit = &crew->commit;
-	struct pending_result pending = {.request = request};
+	struct pending_result pending = {.request = request, .target = UINT64_MAX};
 
 	if (commit->results.count - commit->results.first >= RESULTS_MAX)
 		return true;
@@ -171,6 +175,7 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 	if (operation->kind != OPERATION_INSPECT &&
 		!group_receipts_find(buffer_bytes(&commit->receipts), request, operation->after, &pending.result)) {
 		pending.result = perform(crew, now, operation, out);
+		pending.target = operation->kind == OPERATION_REWIND ? operation->offset : UINT64_MAX;
 		group_receipts_add(&commit->receipts, request, &pending.result);
 	}
 	*(struct pending_result *)queue_put(&commit->results, sizeof pending) = pending;
@@ -178,16 +183,21 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 	return true;
 }
 
-/* A member that has lost its link may still be processing its records. */
+/*
+ * A command outlives the link that delivered its record. Its member has until `holders_until` to reconnect, and then reports
+ * it with CARRIES. An ordered group has leases instead.
+ */
+static bool may_have_carried_records(const struct crew *crew, msec now)
+{
+	LIST_EACH_OF (const struct subscription, worker, member_place, &crew->members)
+		if (worker->carried_links > 0)
+			return true;
+	return !crew_is_ordered(crew) && now < crew->commit.holders_until;
+}
+
 static uint64_t count_running(const struct crew *crew, msec now)
 {
-	uint64_t count = crew->held + crew_leases_count_running(crew);
-
-	if (crew_is_ordered(crew) || now >= crew->commit.holders_until)
-		return count;
-	LIST_EACH_OF (const struct open_record, record, place, &crew->account->open)
-		count += record->holder != 0;
-	return count;
+	return u64_max(crew->held + crew_leases_count_running(crew), may_have_carried_records(crew, now));
 }
 
 void leader_report_results(struct producer *producer, msec now, result_sink *report, void *self)
@@ -200,6 +210,8 @@ void leader_report_results(struct producer *producer, msec now, result_sink *rep
 			queue_take(&crew->commit.results, &pending, sizeof pending)) {
 			pending.result.running = count_running(crew, now);
 			pending.result.is_on_hold = crew->account->is_on_hold;
+			if (pending.target < producer_first(producer)) /* only the commit protects the records */
+				pending.result.lost = producer_first(producer) - pending.target;
 			report(self, pending.request, &pending.result);
 		}
 	}

@@ -9,14 +9,17 @@ static void link_free(struct read_states *states, struct read_link *link)
 {
 	number_table_remove(&states->links, link->id);
 	list_remove(&link->place);
-	dedup_link_fini(&link->dedup);
+	(void)dedup_link_fini(&link->dedup);
 	memory_free(link);
 }
 
-static void forget_records(struct read_states *states, struct read_state *state)
+static void forget_records(struct read_states *states, struct read_state *state, bool counts_abandoned)
 {
-	LIST_EACH_SAFE (node, after, &state->links)
-		link_free(states, LIST_OF(node, struct read_link, place));
+	LIST_EACH_OF_SAFE (struct read_link, link, place, &state->links) {
+		link->abandoned += dedup_link_fini(&link->dedup);
+		if (!counts_abandoned || link->abandoned == 0)
+			link_free(states, link);
+	}
 	dedup_log_clear(&state->dedup);
 }
 
@@ -25,7 +28,7 @@ static void state_free(struct read_states *states, struct read_state *state)
 	ASSERT(state->source == NULL);
 	states->idle_count -= list_is_linked(&state->idle);
 	list_remove(&state->idle);
-	forget_records(states, state);
+	forget_records(states, state, false);
 	id_table_remove(&states->peers, &state->peer);
 	memory_free(state);
 }
@@ -77,6 +80,20 @@ void read_state_release(struct read_states *states, struct read_state *state)
 		state_free(states, LIST_OF(states->idle.next, struct read_state, idle));
 }
 
+static bool has_records(const struct read_link *link)
+{
+	return link->abandoned > 0 || !list_is_empty(&link->dedup.open);
+}
+
+uint64_t read_state_carried_links(const struct read_state *state)
+{
+	uint64_t count = 0;
+
+	LIST_EACH_OF (const struct read_link, link, place, &state->links)
+		count += &link->place != state->links.prev && has_records(link);
+	return count;
+}
+
 static struct read_link *add_link(struct read_states *states, struct read_state *state, link_id id)
 {
 	struct read_link *link = memory_new(sizeof *link);
@@ -86,7 +103,7 @@ static struct read_link *add_link(struct read_states *states, struct read_state 
 		struct read_link *old = LIST_OF(node, struct read_link, place);
 
 		before = node->prev;
-		if (list_is_empty(&old->dedup.open) && (old->end <= state->acknowledged || ++kept >= READ_LINKS_MAX))
+		if (!has_records(old) && (old->end <= state->acknowledged || ++kept >= READ_LINKS_MAX))
 			link_free(states, old);
 	}
 	link->id = id;
@@ -104,7 +121,7 @@ struct read_link *read_state_start(struct read_states *states, struct read_state
 	else if (start->succession == READ_RESTORED && state->next > state->marked_end)
 		state->marked_end = state->next;
 	if (start->succession != READ_CONTINUED || start->epoch != state->epoch)
-		forget_records(states, state);
+		forget_records(states, state, start->runs_commands);
 	if (start->succession != READ_CONTINUED) {
 		state->first = state->acknowledged = state->next = start->first;
 		state->exposed = 0;

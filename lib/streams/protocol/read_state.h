@@ -41,6 +41,7 @@ struct read_link {
 	struct list place;         /* in state->links */
 	uint64_t end;              /* plain consumer: offset after the last record that the link covered */
 	struct dedup_link dedup;   /* group member */
+	uint64_t abandoned;        /* records whose commands may still run, although their results no longer count */
 };
 
 /* All read states of one consumer. */
@@ -73,11 +74,15 @@ struct read_start {
 	uint64_t first; /* plain consumer: offset at which the subscription starts; group member: 0 */
 	uint64_t epoch; /* as in struct stream_session */
 	uint64_t limit; /* as in struct stream_session */
+	bool runs_commands; /* the owner reports each record with consumer_done */
 };
 
 /* Starts a subscription and returns its link. Earlier links are forgotten if the owner has nothing more to report about them,
  * or if its reports are no longer valid. */
 struct read_link *read_state_start(struct read_states *states, struct read_state *state, const struct read_start *start);
+
+/* Counts the links before the latest from which the owner still has a record. */
+uint64_t read_state_carried_links(const struct read_state *state);
 
 void read_states_check(const struct read_states *states);
 

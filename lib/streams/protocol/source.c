@@ -527,7 +527,8 @@ static void start_reading(struct source *source, const struct stream_message *pl
 {
 	const struct consumer_options *options = &source->consumer->options;
 	struct read_start start = {.link = source->link->id, .succession = succession, .run = placed->run,
-		.first = options->room > 0 ? 0 : placed->sequence, .epoch = source->session.epoch, .limit = source->session.limit};
+		.first = options->room > 0 ? 0 : placed->sequence, .epoch = source->session.epoch, .limit = source->session.limit,
+		.runs_commands = options->runs_commands};
 
 	source->reading = read_state_start(&source->consumer->reads, source->read, &start);
 	/* In an ordered group, a repeat must run again, because another member may have repeated its predecessor. */
@@ -603,6 +604,8 @@ static enum error take_placed(struct source *source, msec now, const struct stre
 	if (is_same && source->read->acknowledged > source->read->first)
 		outbox_send(out, source->link->id, stream_wire_taken(source->read->acknowledged));
 	source_lease_begin(source, now, out);
+	source->carried_links = 0;
+	source_report_carried(source, out);
 	return OK;
 }
 
@@ -768,6 +771,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_WORK:
 	case STREAM_POLICY:
 	case STREAM_FAILED:
+	case STREAM_CARRIES:
 	case STREAM_ABOUT:
 	case STREAM_FIELDS:
 		break;

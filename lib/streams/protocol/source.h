@@ -95,6 +95,7 @@ struct source {
 	bool end_seen;                   /* ABSENT: the stream had ended, and no restart was observed */
 	struct source_end end;
 	struct source_lease lease;
+	uint64_t carried_links;          /* as in the last CARRIES on this link */
 	enum error last_loss; /* the reason of the last CONSUMER_LOST */
 	struct list absent;              /* in consumer.absent */
 };
@@ -149,6 +150,9 @@ void source_resume(struct streams *streams, msec now, struct stream_link *link, 
 void source_drop_deferred(struct stream_link *link); /* of any link, before it is freed */
 void source_credit(struct streams *streams, struct stream_link *link, size_t bytes, struct outbox *out); /* of `uncredited` */
 enum error source_receive_compressed(struct source *source, msec now, const struct stream_message *message, struct outbox *out);
+
+/* consumer_results.c */
+void source_report_carried(struct source *source, struct outbox *out); /* sends CARRIES to a leader, if that has changed */
 
 /* member_lease.c */
 void source_lease_begin(struct source *source, msec now, struct outbox *out); /* a subscription has started */

@@ -63,6 +63,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_WORK] = 4,
 		[STREAM_POLICY] = 3,
 		[STREAM_FAILED] = 7,
+		[STREAM_CARRIES] = 2,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -293,6 +294,11 @@ struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
 struct blob *stream_wire_exposed(uint64_t position)
 {
 	return of_numbers(STREAM_EXPOSED, (uint64_t[]){position});
+}
+
+struct blob *stream_wire_carries(uint64_t links)
+{
+	return of_numbers(STREAM_CARRIES, (uint64_t[]){links});
 }
 
 struct blob *stream_wire_peek(void)
@@ -797,7 +803,7 @@ static void decode_short(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_DATE)
 		message->date = (msec)cbor_uint_up_to(in, INT64_MAX / 2);
-	else if (message->kind == STREAM_TAKEN || message->kind == STREAM_STARTED)
+	else if (message->kind == STREAM_TAKEN || message->kind == STREAM_STARTED || message->kind == STREAM_CARRIES)
 		message->sequence = cbor_uint(in);
 }
 
@@ -812,6 +818,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_SPARE:
 	case STREAM_ASK:
 	case STREAM_QUEUED:
+	case STREAM_CARRIES:
 		decode_short(in, message);
 		break;
 	case STREAM_BATCH:

@@ -53,7 +53,8 @@ enum stream_message_kind {
 	STREAM_DATE = 39,
 	STREAM_WORK = 40,
 	STREAM_POLICY = 41,
-	STREAM_FAILED = 42
+	STREAM_FAILED = 42,
+	STREAM_CARRIES = 43
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -195,6 +196,7 @@ struct blob *stream_wire_spare(void);
 struct blob *stream_wire_about(const struct stream_about *about);
 struct blob *stream_wire_fields(struct field_survey survey);
 struct blob *stream_wire_mode(const struct group_mode *mode);
+struct blob *stream_wire_carries(uint64_t links); /* decoded into `sequence` */
 struct blob *stream_wire_renew(msec time, struct bytes carried);
 struct blob *stream_wire_lease(const struct lease_grant *grant);
 struct blob *stream_wire_others(const struct id *stream, struct bytes list);

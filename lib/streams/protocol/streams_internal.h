@@ -304,6 +304,7 @@ struct subscription {
 	uint64_t reached;                      /* the record behind the last that it was given, or where it was placed */
 	uint64_t turn;                         /* crew.turns when it was last given something */
 	bool is_busy;                          /* it gave one back, and has not asked since */
+	uint64_t carried_links;                /* from CARRIES: its earlier links whose records still run */
 	struct lessee *lessee;                 /* only in an ordered group */
 	struct breaker breaker;
 	enum { WORK_UNSAID, WORK_SINGLY, WORK_IN_BATCHES } work; /* from WORK; without that message, it gets no POLICY */

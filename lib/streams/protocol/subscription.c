@@ -542,6 +542,10 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 		subscription->exposed = message->position;
 		return OK;
 	}
+	if (message->kind == STREAM_CARRIES && subscription->crew != NULL) {
+		subscription->carried_links = message->sequence;
+		return OK;
+	}
 	if (subscription->crew != NULL && message->kind != STREAM_END_ACK)
 		return hear_worker(subscription, now, message, out);
 	if (message->kind == (subscription->reader != NULL ? STREAM_PARTED : STREAM_LEFT) && is_position) {

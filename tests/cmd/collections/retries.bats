@@ -50,6 +50,10 @@ serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 
 	run -1 mosaik pqueue retry jobs --now later
 	mosaik pqueue retry jobs --now
+	run -1 mosaik pqueue retry jobs --now
+	mosaik pqueue retry jobs --now --all
+	run -64 --separate-stderr mosaik pqueue dismiss jobs a
+	[[ $stderr == *'rm STORE KEY'* ]]
 	has_len 1 --delayed
 	run -1 mosaik pqueue take jobs -- sh -c 'echo "$MOSAIK_TRY"; exit 1'
 	[ "$output" = 2 ]
@@ -197,7 +201,7 @@ claim() {
 	start h1
 	eventually has_info on_hold,attempts,backoff 'yes 3 30d'
 	[ "$(mosaik pqueue ls jobs --failed -j | jq -r .last_error | xargs)" = 'early late' ]
-	mosaik pqueue retry jobs --now
+	mosaik pqueue retry jobs --now --all
 	mosaik pqueue resume jobs
 	[ "$(mosaik pqueue take jobs -w 30s -- printenv MOSAIK_KEY MOSAIK_TRY | xargs)" = 'waiting 2' ]
 }

@@ -251,6 +251,27 @@ static void operate(struct stage *stage, enum group_operation_kind kind)
 	run(stage, 0);
 }
 
+static void take_result(void *self, uint64_t request, const struct group_result *result)
+{
+	(void)request;
+	*(struct group_result *)self = *result;
+}
+
+static struct group_result last_result(struct stage *stage)
+{
+	struct group_result result = {.verdict = OPERATION_NO_GROUP};
+
+	leader_report_results(stage->producer, stage->now, take_result, &result);
+	assert_int_equal(result.verdict, OPERATION_DONE);
+	return result;
+}
+
+static uint64_t count_running(struct stage *stage)
+{
+	operate(stage, OPERATION_INSPECT);
+	return last_result(stage).running;
+}
+
 static struct group_backlog backlog_of(const struct stage *stage)
 {
 	struct group_backlog backlog = {.crew = NULL};
@@ -460,6 +481,53 @@ static void an_ordered_rewind_waits_out_its_leases_across_an_election(void **sta
 	expect_claim(claim(stage, 2), 0, 2, 0);
 }
 
+static void a_lease_that_a_rewind_drops_counts_as_running_but_delays_no_claim(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 1);
+	stage->claim.count = 1;
+	stage->claim.holder = stream_holder_new(99, 60000);
+	expect_claim(request(stage, (struct stream_lease_request){STREAM_LEASE_CLAIM, .claim = stage->claim}), 0, 1, 0);
+	operate(stage, OPERATION_REWIND);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, expect_claim(claim(stage, 1), 0, 1, 0)), STREAM_LEASE_APPLIED);
+	assert_int_equal(count_running(stage), 1);
+	elect(stage);
+	run(stage, 59999);
+	assert_int_equal(count_running(stage), 1);
+	run(stage, 1);
+	assert_int_equal(count_running(stage), 0);
+}
+
+static void a_new_leader_waits_for_members_that_may_have_got_records_since_the_checkpoint(void **state)
+{
+	struct stage *stage = *state;
+
+	checkpoint_encode(&(struct group_checkpoint){.epoch = 5, .members = 1}, &stage->committed);
+	stage->version = 1;
+	elect(stage);
+	run(stage, MEMBER_LEASE_EXPIRY - 1);
+	assert_int_equal(count_running(stage), 1);
+	run(stage, 1);
+	assert_int_equal(count_running(stage), 0);
+}
+
+static void a_rewind_reports_the_records_that_are_deleted_before_its_commit(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 5);
+	stage->claim.start = CLAIM_FROM_END;
+	expect_nothing(stage);
+	leader_trim(stage->producer, stage->now, 1, &stage->out);
+	stage->is_log_stalled = true;
+	operate(stage, OPERATION_REWIND);
+	leader_trim(stage->producer, stage->now, 3, &stage->out);
+	stage->is_log_stalled = false;
+	run(stage, 0);
+	assert_int_equal(last_result(stage).lost, 3);
+}
+
 static void a_new_group_waits_out_the_leases_of_a_deleted_one(void **state)
 {
 	struct stage *stage = *state;
@@ -577,6 +645,9 @@ int main(void)
 		TEST(an_election_restarts_a_lease_which_holds_only_its_key),
 		TEST(leases_end_before_a_new_leader_has_read_their_records),
 		TEST(an_ordered_rewind_waits_out_its_leases_across_an_election),
+		TEST(a_lease_that_a_rewind_drops_counts_as_running_but_delays_no_claim),
+		TEST(a_new_leader_waits_for_members_that_may_have_got_records_since_the_checkpoint),
+		TEST(a_rewind_reports_the_records_that_are_deleted_before_its_commit),
 		TEST(a_new_group_waits_out_the_leases_of_a_deleted_one),
 		TEST(a_hold_stops_claims_but_no_results),
 		TEST(the_first_claim_creates_the_group),

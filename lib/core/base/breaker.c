@@ -37,3 +37,8 @@ msec breaker_resume_at(const struct breaker *breaker, bool has_other_worker)
 		return 0;
 	return breaker->failed_at + backoff_after(pause, breaker->failures - BREAKER_JOBS + 1);
 }
+
+msec breaker_probe_at(const struct breaker *breaker)
+{
+	return breaker_is_open(breaker) ? breaker->failed_at + beside_others.max : MSEC_NEVER;
+}

@@ -30,5 +30,10 @@ bool breaker_is_open(const struct breaker *breaker);
  * 1 to 30 seconds. Otherwise it grows from 1 to 250 milliseconds, so that a series of bad jobs still ends.
  */
 msec breaker_resume_at(const struct breaker *breaker, bool has_other_worker);
+/*
+ * With an open breaker, a worker leaves retries to a healthy one, which may be busy for long. From this time on, it tries one
+ * retry itself, to learn whether it has recovered. That must not be a job's last attempt. MSEC_NEVER: the breaker is closed.
+ */
+msec breaker_probe_at(const struct breaker *breaker);
 
 #endif

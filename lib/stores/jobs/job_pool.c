@@ -117,7 +117,7 @@ static bool may_fetch(const struct job_pool *pool)
 
 static enum worker_yield yield_of(const struct job_pool *pool, msec now)
 {
-	if (!breaker_is_open(&pool->breaker))
+	if (!breaker_is_open(&pool->breaker) || now >= breaker_probe_at(&pool->breaker))
 		return YIELD_NOTHING;
 	return now < breaker_resume_at(&pool->breaker, true) ? YIELD_ALL : YIELD_RETRIES;
 }
@@ -300,6 +300,12 @@ static void update_window(struct job_pool *pool, const struct job_slot *slot, bo
 		pool->window = 0;
 }
 
+/* A queue that has only the commands of 0.7 does not report its limit. */
+static bool may_be_last_retry(const struct job_slot *slot)
+{
+	return slot->attempt > 1 && (slot->backoff == 0 || (slot->attempts_max > 0 && slot->attempt >= slot->attempts_max));
+}
+
 /* Handles the answer in CLAIMING or FETCHING. */
 static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
 {
@@ -324,6 +330,9 @@ static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const
 	} else if (pool->options.rejects && slot->backoff == 0) {
 		conclude(slot, JOB_UNDONE, JOB_RETURNING);
 		fail(pool, ERROR_OLDER_MEMBER);
+	} else if (now >= breaker_probe_at(&pool->breaker) && may_be_last_retry(slot)) {
+		conclude(slot, JOB_UNDONE, JOB_RETURNING);
+		pool->breaker.failed_at = now; /* the next claim gets the job only if no worker is healthy */
 	} else {
 		admit(pool, now, slot);
 	}

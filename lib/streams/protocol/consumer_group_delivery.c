@@ -406,7 +406,17 @@ static struct open_record *first_ready(const struct crew *crew, bool is_retry)
 	return NULL;
 }
 
-/* A failing member gets one new record after each pause. It gets retries only if the group has no healthy member. */
+static struct open_record *first_retry_before_last(const struct crew *crew)
+{
+	uint64_t attempts_max = crew_policy(crew).attempts;
+
+	LIST_EACH_OF (struct open_record, record, queue, &crew->ready)
+		if (record->attempts > 0 && record->attempts + UINT64_C(1) < attempts_max)
+			return record;
+	return NULL;
+}
+
+/* A failing member gets one new record after each pause. Beside a healthy member, it gets a retry only as a probe. */
 static struct open_record *next_for_failing(struct subscription *worker, msec now, bool has_healthy)
 {
 	struct crew *crew = worker->crew;
@@ -417,6 +427,8 @@ static struct open_record *next_for_failing(struct subscription *worker, msec no
 		struct open_record *record = first_ready(crew, false);
 
 		record = record != NULL ? record : crew_open_next(crew, now);
+		if (record == NULL && has_healthy && now >= breaker_probe_at(&worker->breaker))
+			record = first_retry_before_last(crew);
 		if (record != NULL) {
 			worker->breaker.failed_at = now;
 			return record;
@@ -463,6 +475,8 @@ static msec deliver_to_failing(struct crew *crew, msec now, struct outbox *out)
 			}
 		}
 		msec resume_at = breaker_resume_at(&worker->breaker, has_healthy);
+		if (resume_at <= now && has_healthy)
+			resume_at = breaker_probe_at(&worker->breaker);
 		due = msec_min(due, resume_at > now ? resume_at : MSEC_NEVER);
 	}
 	return due;

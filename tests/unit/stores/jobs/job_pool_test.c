@@ -4,6 +4,7 @@
 #include "stores/jobs/job_pool.h"
 
 #include "core/base/rng.h"
+#include "stores/collections/pqueue_workers.h"
 #include "tests/unit/stores/collections/replicas.h"
 
 #define WORKERS 2
@@ -325,11 +326,48 @@ static void an_acknowledgement_that_is_repeated_late_is_uncertain(void **state)
 	world_close(&w);
 }
 
+/* Answers a claim as a queue with 3 attempts does. Returns what the claim has left to other workers. */
+static enum worker_yield claim_attempt(struct job_pool *pool, msec now, uint64_t attempt)
+{
+	struct result result = {.outcome = OUTCOME_DONE,
+		.values = PARTS,
+		.count = attempt,
+		.revision = UINT64_C(3) << 32 | 1000};
+	struct buffer request = {0}, encoded = {0};
+
+	assert_int_equal(job_pool_request(pool, now, pool->slot, &request), JOB_REQUEST_COMMAND);
+	job_pool_sent(pool, now, pool->slot, 1);
+	result_put(&encoded, &result, SIZE_MAX);
+	job_pool_on_answer(pool, now, &(struct job_answer){.ticket = 1, .version = 1, .result = buffer_bytes(&encoded)});
+	buffer_fini(&request);
+	buffer_fini(&encoded);
+	return pool->slot->holder.byte[ID_SIZE - 1];
+}
+
+static void a_failing_worker_probes_with_a_retry_but_not_with_a_last_attempt(void **state)
+{
+	(void)state;
+	for (unsigned variant = 0; variant < 4; variant++) {
+		bool is_probe = variant % 2 == 1, is_last = variant >= 2;
+		struct world w;
+		struct job_pool *pool = &w.pool[0];
+
+		world_open(&w, 1, 1);
+		for (uint64_t job = 0; job < BREAKER_JOBS; job++)
+			(void)breaker_fail(&pool->breaker, w.now, job);
+		assert_int_equal(claim_attempt(pool, w.now + 29999 + is_probe, 2 + is_last),
+			is_probe ? YIELD_NOTHING : YIELD_RETRIES);
+		assert_int_equal(pool->slot->state, is_probe && is_last ? JOB_RETURNING : JOB_WAITING);
+		world_close(&w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_acknowledgement_that_is_repeated_late_is_uncertain),
 		cmocka_unit_test(every_job_finishes_and_never_runs_twice_at_once),
+		cmocka_unit_test(a_failing_worker_probes_with_a_retry_but_not_with_a_last_attempt),
 		cmocka_unit_test(an_idle_worker_writes_nothing),
 		cmocka_unit_test(an_unanswered_claim_costs_no_attempt),
 		cmocka_unit_test(a_job_with_one_attempt_runs_after_an_outage_at_any_point_before_its_start),

@@ -253,6 +253,31 @@ static void a_failing_record_backs_off_and_is_dead_lettered(void **state)
 	scene_free(scene);
 }
 
+static void a_failing_member_probes_with_retries_but_leaves_last_attempts_to_a_busy_one(void **state)
+{
+	struct scene *scene = scene_new(3, defaults);
+
+	(void)state;
+	subscribe(scene, 1, 1);
+	produce(scene, 1);
+	subscribe(scene, 2, 3);
+	produce(scene, 3);
+	for (int i = 0; i < 3; i++)
+		report(scene, 2, 0, TASK_FAILED);
+	for (int probes = 0; probes <= 3; probes++) {
+		mesh_sleep(scene->mesh, 29000);
+		run(scene);
+		assert_int_equal(scene->held[2], 0);
+		mesh_sleep(scene->mesh, 2000);
+		run(scene);
+		assert_int_equal(scene->held[2], probes < 3);
+		if (probes < 3)
+			report(scene, 2, 0, TASK_FAILED);
+	}
+	assert_int_equal(scene->gave_up, 0);
+	scene_free(scene);
+}
+
 static void an_unstarted_record_is_reassigned_immediately(void **state)
 {
 	struct scene *scene = scene_new(3, defaults);
@@ -498,6 +523,7 @@ int main(void)
 		cmocka_unit_test(a_crash_costs_an_attempt_only_if_the_record_has_arrived),
 		cmocka_unit_test(only_one_member_drains_for_a_suspect),
 		cmocka_unit_test(a_failing_record_backs_off_and_is_dead_lettered),
+		cmocka_unit_test(a_failing_member_probes_with_retries_but_leaves_last_attempts_to_a_busy_one),
 		cmocka_unit_test(an_unstarted_record_is_reassigned_immediately),
 		cmocka_unit_test(a_group_keeps_its_offset),
 		cmocka_unit_test(a_late_member_returns_its_unacknowledged_records),

@@ -11,6 +11,7 @@
 #include "io/keys/key.h"
 
 #define TTL_DEFAULT 10000 /* msec */
+#define CANCEL_PATIENCE 60000 /* msec; a claim that has timed out can commit when the quorum returns */
 
 struct group_claim_task {
 	enum { CLAIM_ASKS, CLAIM_CONFIRMS, CLAIM_CANCELS } phase;
@@ -57,7 +58,7 @@ static void begin_claim(struct task *task, struct group_claim_task *state)
 static void cancel(struct task *task, struct group_claim_task *state, uint64_t holder)
 {
 	task_respond(task);
-	task_extend(task);
+	task->deadline = task_now(task) + CANCEL_PATIENCE;
 	state->phase = CLAIM_CANCELS;
 	state->call.id = 0;
 	state->request.kind = STREAM_LEASE_CANCEL;
@@ -133,6 +134,12 @@ static void on_answer(struct task *task, const struct client_fact *fact)
 	struct stream_claim *claim = &state->request.claim;
 	struct stream_lease_answer answer;
 
+	if (state->phase != CLAIM_CANCELS && fact->reason == ERROR_INDETERMINATE && !leader_call_has_time(task)) {
+		task_explain(task, fact->reason);
+		task_reconnect(task);
+		cancel(task, state, claim->holder);
+		return;
+	}
 	if (!leader_call_take(task, &state->call, fact))
 		return;
 	task->effect = API_NOT_APPLIED;

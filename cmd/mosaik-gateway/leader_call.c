@@ -12,16 +12,24 @@ void leader_call_send(struct task *task, struct leader_call *call, struct bytes 
 {
 	if (call->id == 0) {
 		key_entropy(&call->id, sizeof call->id);
-		*call = (struct leader_call){.id = call->id | 1};
+		*call = (struct leader_call){.id = call->id | 1, .level = level};
 	}
 	stream_request_encode(&(struct stream_request){call->id, body}, &task->command);
 	task_call(task,
-		(struct client_request){.kind = REQUEST_QUERY, .level = level, .is_idempotent = true, .has_effect = true});
+		(struct client_request){.kind = REQUEST_QUERY,
+			.level = call->level,
+			.is_idempotent = true,
+			.has_effect = true});
 }
 
 static bool may_pass(enum error reason)
 {
 	return reason == ERROR_INDETERMINATE || reason == ERROR_NOT_LEADER || reason == ERROR_GRACEFUL || reason == ERROR_BUSY;
+}
+
+bool leader_call_has_time(const struct task *task)
+{
+	return task_now(task) + 2 * RETRY_DELAY < task->deadline;
 }
 
 bool leader_call_take(struct task *task, struct leader_call *call, const struct client_fact *answer)
@@ -33,10 +41,15 @@ bool leader_call_take(struct task *task, struct leader_call *call, const struct 
 		call->id = 0;
 		return true;
 	}
+	/* A replica that has just started may not have applied the end of the upgrade yet. */
+	if (answer->reason == ERROR_OLDER_MEMBER && call->level != QUERY_STRONG) {
+		call->level = QUERY_STRONG;
+		return false;
+	}
 	if (answer->reason == ERROR_INDETERMINATE)
 		task->effect = API_MAYBE_APPLIED;
 	task->resume_at = task_now(task) + RETRY_DELAY;
-	if (task->resume_at + RETRY_DELAY >= deadline || !may_pass(answer->reason)) {
+	if (!leader_call_has_time(task) || !may_pass(answer->reason)) {
 		task_fail(task, answer->reason);
 		return false;
 	}

@@ -115,3 +115,26 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 	post 200 stream/s/ack "{$leases}"
 	post 200 stream/s/info '' '{"first":1,"next":1,*'
 }
+
+@test "a claim that commits after its timeout is taken back, and costs no attempt" {
+	local n peers=() addresses=()
+	for n in 0 1 2; do
+		addresses+=("$(free_address)")
+		ready mosaik-bootstrap -q -b "${addresses[n]}" --data "d$n" --name "d$n" --serve 'stream s --keep 1G --expect 3' >/dev/null
+		peers+=("$pid")
+	done
+	mosaik-stream create-group s g -w "$(scaled 60)"
+	mosaik-produce --replicated s -m a
+	gateway patient
+	leader=$(mosaik-stream members s -j | jq -r 'select(.role == "leader") | .host[1:]')
+	gateway g -W 1 --no-local -p "${addresses[leader]}"
+	eventually post 404 stream/s/claim '{"as":"empty","from":"end"}'
+	unset 'peers[leader]'
+	kill -STOP "${peers[@]}"
+	run post 200 stream/s/claim '{"as":"g","ttl":3600}'
+	kill -CONT "${peers[@]}"
+	[ "$status" = 1 ]
+	socket=patient
+	claim
+	[[ $reply == *'"seq":0,"data":"a","try":1,'* ]]
+}

@@ -12,7 +12,7 @@ forms_of() {
 
 # Replaces each placeholder on stdin by a valid value. Any other word is a valid name as it is.
 with_values() {
-	sed -E "s/\b(N|INDEX|LENGTH|PRIO|LOW|WHERE)(_2)?\b/1/g; s/HIGH/2/; s/LIMIT/1G/; s/LIMIT/1d/; s/KIND/tag/; s/CMD/true/
+	sed -E "s/\b(N|INDEX|LENGTH|PRIO|LOW|WHERE)(_2)?\b/1/g; s/HIGH/2/; s/LIMIT_2/unfinished/; s/LIMIT/1G/; s/LIMIT/1d/; s/KIND/tag/; s/CMD/true/
 		s/NAME/name/; s/PEER|HISTORY/$peer/"
 }
 

@@ -290,7 +290,10 @@ static struct group_checkpoint new_group(struct unfinished_world *world, size_t 
 static void operate_live(struct unfinished_world *world, size_t leader, const struct group_checkpoint *checkpoint,
 	uint64_t target)
 {
-	size_t group = find_pass(world, checkpoint->epoch)->group;
+	const struct model_pass *pass = find_pass(world, checkpoint->epoch);
+
+	ASSERT(pass != NULL);
+	size_t group = pass->group;
 	struct model_member *member = &world->member[group];
 	struct group_operation operation = {OPERATION_RETRY, name_of(group), group_receipts_count(checkpoint->receipts),
 		.is_for_all = true};

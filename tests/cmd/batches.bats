@@ -58,6 +58,16 @@ has_failed() { [ "$(failed | jq -c "$1" | tr -d '\n')" = "$2" ]; } # FILTER RESU
 	for_kinds fills plain stream queue
 }
 
+@test "a command that reads only a part of its batch causes a warning" {
+	check() {
+		offer a b c d
+		"${worker[@]}" --batch 2 --batch-wait 1h -c 2 -- cat 2>whole.err
+		"${worker[@]}" --batch 2 --batch-wait 1h -c 2 -- sh -c 'read -r line' 2>part.err
+		[[ $(<part.err) == *'only a part of its batch'* && $(<whole.err) != *'only a part'* ]]
+	}
+	for_kinds check stream queue
+}
+
 @test "a batch that is not full starts after --batch-wait, or at once without it" {
 	starts() {
 		offer a b c

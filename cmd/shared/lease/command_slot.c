@@ -90,7 +90,7 @@ static bool reap_child(struct command_slot *slot, struct guardian_end *end)
 	*end = (struct guardian_end){.status = 0};
 	if (!child_has_ended(slot->child, &end->status))
 		return false;
-	end->has_unread_input = child_has_unread_input(slot->child);
+	end->reading = child_reading_of(slot->child);
 	child_free(slot->child);
 	slot->child = NULL;
 	return true;

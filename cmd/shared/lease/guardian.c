@@ -256,7 +256,7 @@ static void handle_leftovers(struct guard *guard, msec now)
 		guard->awaits_verdict = true;
 		send_report(guard,
 			&(struct guardian_report){.event = GUARDIAN_ENDED,
-				.end.has_unread_input = guard->options->input && child_input_is_unread(STDIN_FILENO)});
+				.end.reading = guard->options->input ? child_input_reading(STDIN_FILENO) : CHILD_READ_ALL});
 		return;
 	}
 	guard->left_others = true;
@@ -363,7 +363,7 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 		arm_kill_switch(&guard, 0);
 		report.end = (struct guardian_end){.status = guard.status,
 			.lease_was_over = guard.lease_was_over,
-			.has_unread_input = options->input && child_input_is_unread(STDIN_FILENO),
+			.reading = options->input ? child_input_reading(STDIN_FILENO) : CHILD_READ_ALL,
 			.left_others = guard.left_others};
 	}
 	if (options->host_lock)

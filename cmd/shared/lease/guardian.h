@@ -24,6 +24,7 @@
 #include "core/base/error.h"
 #include "core/base/time.h"
 #include "io/local/local_lock.h"
+#include "io/os/child.h"
 
 /* The clock of leases. Unlike the event loop's clock, it advances while the host is suspended. */
 msec guardian_clock(void);
@@ -52,7 +53,7 @@ struct guardian_end {
 	bool was_not_started;
 	bool lease_was_over;         /* the command was ended, or not started, for that reason */
 	bool left_others;            /* other processes of its group outlived the command, and were ended */
-	bool has_unread_input; /* see child_input_is_unread */
+	enum child_reading reading;
 	bool unknown;                /* the guardian died, so the status is unknown; the group was sent SIGKILL */
 };
 

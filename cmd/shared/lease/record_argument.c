@@ -86,10 +86,20 @@ void record_argument_check_read(char *const *argv, const struct guardian_end *en
 	if (has_succeeded || end->status != 0 || end->lease_was_over)
 		return;
 	has_succeeded = true;
-	if (!end->has_unread_input || options_has_word(NEED_NO_READ, basename(argv[0])))
+	if (end->reading != CHILD_READ_NOTHING || options_has_word(NEED_NO_READ, basename(argv[0])))
 		return;
 	for (char *const *word = argv; *word; word++)
 		if (strstr(*word, "MOSAIK_"))
 			return;
 	warn(UNREAD, argv[0]);
+}
+
+void record_argument_check_batch(char *const *argv, const struct guardian_end *end)
+{
+	static bool has_warned;
+
+	if (has_warned || end->status != 0 || end->lease_was_over || end->reading != CHILD_READ_PART)
+		return;
+	has_warned = true;
+	warn("'%s' read only a part of its batch, but its status 0 acknowledges all of it; let it read to the end", argv[0]);
 }

@@ -121,11 +121,16 @@ int child_input_open(const struct bytes *input)
 }
 
 /* A reader of /dev/stdin has its own offset, but it changes the access time. */
-bool child_input_is_unread(int fd)
+enum child_reading child_input_reading(int fd)
 {
+	off_t offset = lseek(fd, 0, SEEK_CUR);
 	struct stat info;
 
-	return fstat(fd, &info) == 0 && info.st_atime == 0 && lseek(fd, 0, SEEK_CUR) == 0;
+	if (fstat(fd, &info) != 0)
+		return CHILD_READ_ALL;
+	if (offset == 0 && info.st_atime == 0)
+		return CHILD_READ_NOTHING;
+	return offset > 0 && offset < info.st_size ? CHILD_READ_PART : CHILD_READ_ALL;
 }
 
 /* CLOSE_RANGE_CLOEXEC needs Linux 5.11. On older kernels, the descriptors that shells and service managers pass are covered. */
@@ -330,9 +335,9 @@ bool child_has_ended(const struct child *child, int *status)
 	return child->has_ended;
 }
 
-bool child_has_unread_input(const struct child *child)
+enum child_reading child_reading_of(const struct child *child)
 {
-	return child->input >= 0 && child_input_is_unread(child->input);
+	return child->input >= 0 ? child_input_reading(child->input) : CHILD_READ_ALL;
 }
 
 void child_stop(struct child *child, int within)

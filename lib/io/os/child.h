@@ -40,7 +40,9 @@ void child_limit_descriptors(int except);
  */
 MUST_CHECK enum error child_start(struct uv_loop_s *loop, const struct child_options *options, struct child **out);
 bool child_has_ended(const struct child *child, int *status);   /* *status: 0 to 255, or 128 + the signal that killed it */
-bool child_has_unread_input(const struct child *child);         /* see child_input_is_unread */
+/* Of a command's stdin. ALL also stands for an empty input, and for one that was read through /dev/stdin. */
+enum child_reading { CHILD_READ_ALL, CHILD_READ_PART, CHILD_READ_NOTHING };
+enum child_reading child_reading_of(const struct child *child);
 void child_signal(struct child *child, int signal_number);      /* to its whole group; does nothing once it has ended */
 /*
  * Sends SIGTERM to the command's group, then SIGKILL if the command is still there after `within` msec. Blocks until
@@ -53,7 +55,7 @@ void child_free(struct child *child);
 /* Writes our variables with these names, such as "PATH=", to `out`, which has room for `count`. They are borrowed from environ. */
 void child_inherit(const char *const *names, size_t count, char **out);
 int child_input_open(const struct bytes *input);   /* a file for a command's stdin; the caller closes it. -1: see errno */
-bool child_input_is_unread(int fd);                /* it is not empty, and no process has read from it */
+enum child_reading child_input_reading(int fd);
 /* Takes note of the end of the command with this id. False: no command of ours has it. */
 bool child_collect(pid_t pid);
 

@@ -94,7 +94,7 @@ survives_lower_limit() {
 	start h1
 	start h2
 	start h3
-	mosaik map scale conf --replicas 3
+	eventually mosaik map scale conf --replicas 3
 	run -76 mosaik map edit conf --replicas 1 --quota 1M
 	run -76 mosaik map edit conf --on eu
 	has_column conf replicas 3

@@ -203,11 +203,11 @@ groups_resume() {
 	opened stamped-1
 	member mosaik-pqueue -q serve mails --capacity 3
 	mosaik-pqueue ls mails -w "$(scaled 20)" | cmp - d/ready
-	mosaik-pqueue ls mails --failed -j | cmp - d/failed
+	mosaik-pqueue ls mails --failed -j | sed 's/,"last_error":null//' | cmp - d/failed
 	[ "$(mosaik-pqueue take mails -- printenv MOSAIK_TOKEN)" -gt "$(cut -f2 d/ready)" ]
 	mosaik-pqueue clear mails
 	mosaik-backup restore d/backup mails
-	mosaik-pqueue ls mails --failed -j | cmp - d/failed
+	mosaik-pqueue ls mails --failed -j | sed 's/,"last_error":null//' | cmp - d/failed
 	run ! grep -q damaged err
 }
 

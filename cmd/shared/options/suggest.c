@@ -87,11 +87,11 @@ static const struct {
 	{"map",
 		"serve get put set del rm has ttl clear cas incr txn len keys values ls update dump load watch wait resolve "
 		"declare-dead drop edit scale adopt"},
-	{"pqueue", "push add take work retry min max reprio rm-range"},
+	{"pqueue", "push add take work retry min max reprio rm-range pause"},
 	{"vec", "push-front pop pop-front index-of insert swap truncate tail"},
 	{"set", "subset"},
 	{"catalog", "peers tags streams groups consumers backlog metrics top me id ping explain graph doctor announce"},
-	{"stream", "info failed rewind create-group delete-group mark marks reset-mark keep trim release"},
+	{"stream", "info failed rewind create-group create-group delete-group mark marks reset-mark keep trim release"},
 	{"group", "propose query log leader lock locks"},
 	{"backup", "save restore"},
 	{"node", "drain resume remove dismiss recover rekey end-upgrade rebalance"},

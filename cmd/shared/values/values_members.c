@@ -25,11 +25,15 @@ static const struct bytes names[ENTRY_MEMBERS] = {
 	[MEMBER_VERSION] = NAME("version"),
 	[MEMBER_LAST] = NAME("last"),
 	[MEMBER_CURSOR] = NAME("cursor"),
+	[MEMBER_JOB_STATE] = NAME("state"),
+	[MEMBER_READY_AT] = NAME("ready_at"),
 	[MEMBER_TRY] = NAME("try"),
 	[MEMBER_HOST] = NAME("host"),
 	[MEMBER_HOST_B64] = NAME("host_b64"),
 	[MEMBER_STATUS] = NAME("status"),
 	[MEMBER_FAILED_AT] = NAME("failed_at"),
+	[MEMBER_LAST_ERROR] = NAME("last_error"),
+	[MEMBER_LAST_ERROR_B64] = NAME("last_error_b64"),
 	[MEMBER_LEASE] = NAME("lease"),
 	[MEMBER_TOKEN] = NAME("token"),
 	[MEMBER_VALID_MS] = NAME("valid_ms"),
@@ -59,13 +63,15 @@ static bool is_count(struct bytes json)
 	return text_number(text_trim(json, "\""), UINT64_MAX, &number);
 }
 
-/* Names such as "version" and "status" are common in users' data, so they count only beside "op" or "try". */
+/* Names such as "version" and "status" are common in users' data, so they count only beside "op", "try" or "ready_at". */
 static bool is_printed(enum collection_kind kind, const struct entry_members *members, size_t member)
 {
 	if (member < MEMBER_STATE)
 		return collection_has(kind, (enum part)(member % PARTS));
 	if (member == MEMBER_INDEX || member == MEMBER_REVISION)
 		return kind == (member == MEMBER_INDEX ? COLLECTION_VEC : COLLECTION_MAP) && is_count(members->value[member]);
+	if (member == MEMBER_JOB_STATE || member == MEMBER_READY_AT)
+		return kind == COLLECTION_PQUEUE && members->value[MEMBER_READY_AT].size > 0;
 	if (member >= MEMBER_TRY)
 		return kind == COLLECTION_PQUEUE && members->value[MEMBER_TRY].size > 0;
 	return member == MEMBER_STATE || members->value[MEMBER_OP].size > 0;

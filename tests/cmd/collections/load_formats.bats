@@ -180,6 +180,10 @@ warns() {
 	mosaik-pqueue clear q
 	run -0 mosaik-pqueue load q <failed
 	[ "$output$(mosaik-pqueue ls q)" = $'1\ta\t1' ]
+	mosaik-pqueue get q a -j >job
+	mosaik-pqueue clear q
+	mosaik-pqueue load q <job
+	[ "$(mosaik-pqueue ls q)" = $'1\ta\t1' ]
 }
 
 @test "of several values, a cell or once stores none" {

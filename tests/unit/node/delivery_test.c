@@ -774,7 +774,7 @@ static void before_the_end_of_the_upgrade_checkpoints_keep_their_format(void **s
 	assert_int_equal(summary().failed, 10);
 }
 
-static void only_the_first_member_sets_the_policy_and_the_stream_supplies_the_rest(void **state)
+static void a_new_member_sets_the_policy_and_the_stream_supplies_the_rest(void **state)
 {
 	(void)state;
 	elect_upgraded(FIRST);
@@ -782,14 +782,14 @@ static void only_the_first_member_sets_the_policy_and_the_stream_supplies_the_re
 
 	run(500);
 	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
-	consume((struct consumer_options){.room = 10, .mode.retry = {3, {5, 5}}});
+	consume((struct consumer_options){.room = 10, .mode.retry.attempts = 3});
 	run(500);
 	delivery_set_retry(rig.replica[FIRST].delivery, (struct retry_policy){4, {20, 30}});
 	commit(1);
 	run(500);
 	struct streams_fact last = world_last_stream(rig.world, READER, CONSUMER_BATCH);
 
-	assert_true(last.attempts == 0 && last.policy.attempts == 7 && last.policy.backoff.last == 30);
+	assert_true(last.attempts == 0 && last.policy.attempts == 3 && last.policy.backoff.last == 30);
 }
 
 static void an_idle_member_gets_a_whole_batch_at_once(void **state)
@@ -835,7 +835,7 @@ int main(void)
 		TEST(a_delay_survives_an_election_and_holds_back_no_other_record),
 		TEST(a_rejection_fails_at_once_unless_the_record_ran_in_a_batch),
 		TEST(before_the_end_of_the_upgrade_checkpoints_keep_their_format),
-		TEST(only_the_first_member_sets_the_policy_and_the_stream_supplies_the_rest),
+		TEST(a_new_member_sets_the_policy_and_the_stream_supplies_the_rest),
 		TEST(an_idle_member_gets_a_whole_batch_at_once),
 		TEST(another_producer_of_the_name_is_ignored),
 		TEST(a_consumer_does_not_move_to_another_raft_group),

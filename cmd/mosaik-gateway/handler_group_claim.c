@@ -58,7 +58,7 @@ static void begin_claim(struct task *task, struct group_claim_task *state)
 static void cancel(struct task *task, struct group_claim_task *state, uint64_t holder)
 {
 	task_respond(task);
-	task->deadline = task_now(task) + CANCEL_PATIENCE;
+	task->deadline = task->searches_until = task_now(task) + CANCEL_PATIENCE;
 	state->phase = CLAIM_CANCELS;
 	state->call.id = 0;
 	state->request.kind = STREAM_LEASE_CANCEL;

@@ -93,6 +93,8 @@ static bool set_range(struct task *task, struct read_task *read, const struct st
 		read->run = task->request.member[API_RUN].number;
 		read->limit = to.kind == ORIGIN_USUAL ? UINT64_MAX : offset_of(to, read->time_offset[1], info);
 		read->range = (struct range){offset_of(from, read->time_offset[0], info), read->limit};
+		if (from.kind == ORIGIN_AGE && read->time_offset[0] < info->first)
+			read->range.first = read->time_offset[0];
 		if (task->request.selection.cursor.offset > info->next)
 			return refuse_cursor(task);
 		if (task->request.selection.cursor.offset > info->first) {
@@ -295,7 +297,8 @@ static void step(struct task *task)
 		const struct given_position *time = next_time(task, read);
 
 		if (time)
-			query = stream_query_offset_at((msec)stream_offset_at(*time, host_wall()).value, time->date);
+			query = (read->times_found == 0 ? stream_query_start_at : stream_query_offset_at)(
+				(msec)stream_offset_at(*time, host_wall()).value, time->date);
 		else if (read->phase == READ_RECORDS)
 			query = next_page(task, read);
 		read->poll_at = msec_min(task_now(task) + POLL_INTERVAL, task_waits_until(task));

@@ -515,7 +515,7 @@ static void await_member(struct task *task)
 			task->handler->start(task);
 	} else if (now >= until || (channel->failure.status != 0 && channel->failure.status != 503)) {
 		task_fail(task, ERROR_CANCELLED);
-	} else if (api_request_waits(&task->request) && task_is_unwanted(task)) {
+	} else if (task->exchange && api_request_waits(&task->request) && task_is_unwanted(task)) {
 		task_finish(task);
 	} else if (channel->failure.status == 0) {
 		task_wake_at(task, until);

@@ -199,6 +199,7 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	post 200 stream/s/read '{"prefix":"a","next":true}' '*"data":"a0"}?{"run":*,"next":4}'
 	post 200 stream/s/read '{"prefix":"b","count":1,"next":true}' '*"data":"b1"}?{"run":*,"next":2}'
 	mosaik-stream trim s 2
+	post 410 stream/s/read '{"from":"-1h"}' '*"missed"*'
 	post 200 stream/s/read "{\"from\":\"$cursor\",\"to\":3}" '{*"seq":2,"data":"b2"}'
 	mosaik-stream trim s 4
 	post 410 stream/s/read "{\"from\":\"$cursor\"}" '*"missed"*'

@@ -131,7 +131,7 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 	eventually post 404 stream/s/claim '{"as":"empty","from":"end"}'
 	unset 'peers[leader]'
 	kill -STOP "${peers[@]}"
-	run post 200 stream/s/claim '{"as":"g","ttl":3600}'
+	run post 200 stream/s/claim '{"as":"g","ttl":3600,"wait":0.1}'
 	kill -CONT "${peers[@]}"
 	[ "$status" = 1 ]
 	socket=patient

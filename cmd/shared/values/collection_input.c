@@ -526,7 +526,19 @@ static bool has_only_texts(const struct collection_input *input)
 	return true;
 }
 
-/* Returns whether `ls` or `dump` of the store could have printed a line of keys as a whole entry. */
+static bool has_key_member(struct bytes line)
+{
+	struct document_fault fault;
+	struct buffer object = {0};
+	struct entry_members members = {0};
+
+	if (document_read_envelope(line, &object, &fault))
+		values_members_find(buffer_bytes(&object), &members);
+	buffer_fini(&object);
+	return members.value[MEMBER_PART + PART_KEY].size + members.value[MEMBER_PART_B64 + PART_KEY].size > 0;
+}
+
+/* Returns whether `ls`, `dump` or `keys -j` of the store could have printed a line of keys as an entry. */
 static bool may_be_entry(const struct collection_input *input, struct bytes line)
 {
 	struct collection_shape store = input->shape;
@@ -539,6 +551,8 @@ static bool may_be_entry(const struct collection_input *input, struct bytes line
 		return true;
 	if (!text_starts_with(line, "{"))
 		return false;
+	if (is_text(input, PART_KEY) && has_key_member(line))
+		return true;
 	bool is_entry = values_read_object(&store, line, part, &object, problem) == OK &&
 		(object.text.size == 0 || values_members_check(store.kind, &object.members, problem));
 
@@ -558,7 +572,7 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 	input->has_rows = true;
 	if (input->has_keys && may_be_entry(input, record))
 		return refuse_with_advice(input, "it has the form of a whole entry",
-			"list only the keys, with 'ls -o key'; for a key of this form, use -0 in both commands");
+			"list only the keys, with 'ls -o key' and no -j; for a key of this form, use -0 in both commands");
 	if (error == ERROR_BAD_TEXT && may_be_header)
 		return refuse_with_advice(input, problem, "if the line is a header, use --header");
 	if (error == ERROR_MALFORMED && input->format.kind == INPUT_DETECT && input->form == FORM_COLUMNS &&

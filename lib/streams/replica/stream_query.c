@@ -12,6 +12,19 @@ struct stream_query stream_query_offset_at(msec age, msec date)
 	return query;
 }
 
+struct stream_query stream_query_start_at(msec age, msec date)
+{
+	struct stream_query query = stream_query_offset_at(age, date);
+
+	query.id.byte[8] = 1;
+	return query;
+}
+
+bool stream_query_is_for_reader(const struct stream_query *query)
+{
+	return query->id.byte[8] == 1;
+}
+
 msec stream_query_date(const struct stream_query *query)
 {
 	return (msec)(bytes_get_be64(query->id.byte) & INT64_MAX / 2);

@@ -60,6 +60,9 @@ struct stream_checkpoint {
 
 /* The encoders append. */
 struct stream_query stream_query_offset_at(msec age, msec date); /* date: since 1970; 0: none */
+/* The same for a reader: the answer is a deleted offset if records of that age may be gone. Version 0.7 ignores that. */
+struct stream_query stream_query_start_at(msec age, msec date);
+bool stream_query_is_for_reader(const struct stream_query *query);
 msec stream_query_date(const struct stream_query *query); /* of such a query */
 /* size: the plain bytes that suffice for the client; 0: as many as usual. Version 0.7 ignores it. */
 struct stream_query stream_query_records(uint64_t offset, uint64_t size);

@@ -509,7 +509,8 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 	uint64_t offset = STREAM_OFFSET_UNKNOWN;
 
 	if (query->kind == STREAM_QUERY_OFFSET_AT && replica->gate.intake != STREAM_IS_STARTING)
-		offset = stream_replica_offset_at(replica, now, (msec)query->number, stream_query_date(query));
+		offset = (stream_query_is_for_reader(query) ? stream_replica_start_at : stream_replica_offset_at)(replica, now,
+			(msec)query->number, stream_query_date(query));
 	if (offset != STREAM_OFFSET_UNKNOWN)
 		cbor_put_uint(&answer, offset);
 	group_answer(replica->options.group, now, ticket, answer.size > 0 ? OK : ERROR_BUSY, buffer_bytes(&answer));

@@ -122,7 +122,7 @@ round_trips() {
 @test "del - refuses the entries of a listing or a dump, and takes such keys with -0" {
 	replicas map m a
 	mosaik-map put m a 1
-	for listing in 'ls m' 'ls m -j' 'dump m'; do
+	for listing in 'ls m' 'ls m -j' 'dump m' 'keys m -j'; do
 		read -ra words <<<"$listing"
 		run -65 mosaik-map del m - < <(mosaik-map "${words[@]}")
 		[[ $output = *"whole entry"*"'ls -o key'"* ]]

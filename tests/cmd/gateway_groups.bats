@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Leases on the records of a consumer group, through mosaik-gateway.
 # tests/run: sanitized
+# shellcheck disable=SC2154,SC2034  # gateway.bash sets reply, and reads socket
 load helper
 load collections
 load gateway
@@ -134,7 +135,6 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 	run post 200 stream/s/claim '{"as":"g","ttl":3600,"wait":0.1}'
 	kill -CONT "${peers[@]}"
 	[ "$status" = 1 ]
-	socket=patient
-	claim
+	socket=patient claim
 	[[ $reply == *'"seq":0,"data":"a","try":1,'* ]]
 }

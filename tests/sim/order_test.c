@@ -72,6 +72,7 @@ struct model_record {
 	bool is_rejected; /* when it fails */
 	msec delay; /* that its failures ask for */
 	msec due; /* the last that was seen in a committed checkpoint, since 1970 */
+	uint32_t due_attempts; /* that were committed with it */
 };
 
 struct model_command {
@@ -108,6 +109,7 @@ struct order_world {
 	uint64_t long_percent; /* of the commands */
 	struct buffer edit; /* the operator's command, until it reaches a leader */
 	bool has_dismissed;
+	size_t overwrites; /* of the checkpoint, that an operator has made */
 	msec ended_delays_at; /* when an operator last ended delays, or may have overwritten them */
 	uint64_t term; /* of the leader at the last tick */
 	struct sim_event tick;
@@ -223,8 +225,10 @@ static void check_assignments(struct order_world *world, size_t place)
 			continue;
 		struct checkpoint_record stored = listed(&checkpoint, record->offset);
 		msec due = world->record[record->offset].due - DUE_ROUNDING;
+		/* An overwrite can commit long after it was proposed. It takes back the attempt together with its delay. */
+		bool is_overwritten = world->overwrites > 0 && stored.attempts < world->record[record->offset].due_attempts;
 
-		expect(world, wall > due || due <= SIM_WALL_ZERO + world->ended_delays_at + DELAY_MAX,
+		expect(world, wall > due || is_overwritten || due <= SIM_WALL_ZERO + world->ended_delays_at + DELAY_MAX,
 			"a committed due time was forgotten");
 		expect(world, stored.state != CHECKPOINT_WAITING || wall > (msec)stored.due - DUE_ROUNDING,
 			"a record starts before its committed due time");
@@ -245,8 +249,10 @@ static void check_committed(struct order_world *world, size_t leader)
 		struct checkpoint_record stored = listed(&checkpoint, offset);
 		struct bytes error = failure_texts_get(checkpoint.errors, offset);
 
-		if (stored.state == CHECKPOINT_WAITING)
+		if (stored.state == CHECKPOINT_WAITING) {
 			record->due = (msec)stored.due;
+			record->due_attempts = stored.attempts;
+		}
 		expect(world, record->succeeded > 0 || record->is_dismissed || stored.offset == offset,
 			"an unfinished record has vanished");
 		expect(world, error.size == 0 || (record->is_bad && !bytes_equal(error, bytes_of_text(BATCH_ERROR))),
@@ -595,6 +601,7 @@ static void edit_checkpoint(struct order_world *world, const struct stream_check
 
 	world->count[dismisses ? DISMISSALS : RETRIES] += count;
 	if (world->sim->now < FAULTS_UNTIL && draw(world, 4) == 0) {
+		world->overwrites++;
 		put.expected = STREAM_ANY_VERSION;
 		checkpoint.exposed = UINT64_MAX;
 		checkpoint.lessees = group_lessees_unknown();

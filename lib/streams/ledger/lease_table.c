@@ -8,11 +8,11 @@
 
 void lease_table_fini(struct lease_table *table)
 {
+	heap_fini(&table->expiries); /* it writes to the leases */
 	TABLE_EACH (struct record_holder, holder, &table->holders)
 		LIST_EACH_OF_SAFE (struct record_lease, lease, place, &holder->leases)
 			memory_free(lease);
 	number_table_free_all(&table->holders);
-	heap_fini(&table->expiries);
 	table->count = 0;
 }
 

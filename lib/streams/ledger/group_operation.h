@@ -52,7 +52,7 @@ struct group_result {
 	enum group_verdict verdict;
 	uint64_t records; /* that it has changed. REWIND: the unfinished records that it has skipped */
 	uint64_t lost; /* DISMISS. REWIND: the records from its offset on that were deleted before it took effect */
-	/* These two describe the group when the result is sent. */
+	/* These two describe the group when the result is sent. A record runs until its outcome is committed. */
 	uint64_t running; /* records that members may be processing; at least 1 if that is unknown */
 	bool is_on_hold;
 };

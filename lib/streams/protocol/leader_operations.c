@@ -159,6 +159,23 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 	return result;
 }
 
+/*
+ * A command outlives the link that delivered its record. Its member has until `holders_until` to reconnect, and then reports
+ * it with CARRIES. An ordered group has leases instead.
+ */
+static bool may_have_carried_records(const struct crew *crew, msec now)
+{
+	LIST_EACH_OF (const struct subscription, worker, member_place, &crew->members)
+		if (worker->carried_links > 0)
+			return true;
+	return !crew_is_ordered(crew) && now < crew->commit.holders_until;
+}
+
+static uint64_t count_running(const struct crew *crew, msec now)
+{
+	return u64_max(crew->held + crew_leases_count_running(crew), may_have_carried_records(crew, now));
+}
+
 bool leader_operate(struct producer *producer, msec now, uint64_t request, const struct group_operation *operation,
 	struct outbox *out)
 {
@@ -178,26 +195,10 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 		pending.target = operation->kind == OPERATION_REWIND ? operation->offset : UINT64_MAX;
 		group_receipts_add(&commit->receipts, request, &pending.result);
 	}
+	pending.result.running = count_running(crew, now); /* a record that ends later may miss the checkpoint */
 	*(struct pending_result *)queue_put(&commit->results, sizeof pending) = pending;
 	crew_memory_settle(crew);
 	return true;
-}
-
-/*
- * A command outlives the link that delivered its record. Its member has until `holders_until` to reconnect, and then reports
- * it with CARRIES. An ordered group has leases instead.
- */
-static bool may_have_carried_records(const struct crew *crew, msec now)
-{
-	LIST_EACH_OF (const struct subscription, worker, member_place, &crew->members)
-		if (worker->carried_links > 0)
-			return true;
-	return !crew_is_ordered(crew) && now < crew->commit.holders_until;
-}
-
-static uint64_t count_running(const struct crew *crew, msec now)
-{
-	return u64_max(crew->held + crew_leases_count_running(crew), may_have_carried_records(crew, now));
 }
 
 void leader_report_results(struct producer *producer, msec now, result_sink *report, void *self)
@@ -208,7 +209,7 @@ void leader_report_results(struct producer *producer, msec now, result_sink *rep
 		while ((oldest = queue_first(&crew->commit.results, sizeof pending)) != NULL &&
 			crew_has_committed_edit(crew, oldest->ticket) &&
 			queue_take(&crew->commit.results, &pending, sizeof pending)) {
-			pending.result.running = count_running(crew, now);
+			pending.result.running = u64_max(pending.result.running, count_running(crew, now));
 			pending.result.is_on_hold = crew->account->is_on_hold;
 			if (pending.target < producer_first(producer)) /* only the commit protects the records */
 				pending.result.lost = producer_first(producer) - pending.target;

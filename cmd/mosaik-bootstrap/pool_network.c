@@ -248,16 +248,29 @@ void pool_network_look(struct pool_network *network, const struct group *registr
 		.wall = runtime_wall(network->options->session->runtime)};
 }
 
+/* A daemon that has just started announces its copy before the group has accepted it. */
+static bool is_joining(const struct pool_network *network, const struct group *group, const struct id *peer)
+{
+	const struct catalog_peer *listed = catalog_find(node_catalog(node_of(network)), peer);
+	struct group_member member;
+
+	for (size_t n = 0; group_member_at(group, n, &member); n++)
+		if (id_equal(&member.member.peer, peer))
+			return false;
+	return listed && id_set_has(&listed->entry->card.groups, group_id(group));
+}
+
 /* A group forgets a standby that is down, but that daemon returns with its serve line and its copy. */
-static void add_absent_hosts(const struct pool_network *network, const struct id *group, struct pool_served *served)
+static void add_absent_hosts(const struct pool_network *network, const struct group *group, struct pool_served *served)
 {
 	const struct id_table *known = &node_known_stores(node_of(network))->stores;
-	const struct seen_store *store = id_table_get(known, group);
+	const struct seen_store *store = id_table_get(known, group_id(group));
 
 	for (size_t i = 0; store && i < known->count; i++) {
 		const struct seen_store *daemon = known->slot[i].value;
 
-		if (daemon->kind == KNOWN_DAEMON && daemon->fate != FATE_PRESENT && daemon->fate != FATE_DISMISSED &&
+		if (daemon->kind == KNOWN_DAEMON && daemon->fate != FATE_DISMISSED &&
+			(daemon->fate != FATE_PRESENT || is_joining(network, group, &known->slot[i].key)) &&
 			known_stores_was_listed_by(store, &known->slot[i].key))
 			pool_adoption_add_host(served, &known->slot[i].key, daemon->host);
 	}
@@ -288,7 +301,7 @@ void pool_network_find_served(const struct pool_network *network, const struct p
 	for (size_t n = 0; group_member_at(group, n, &member); n++)
 		if (member.voter || member.preference != PREFER_OBSERVER)
 			pool_adoption_add_host(out, &member.member.peer, member.host);
-	add_absent_hosts(network, group_id(group), out);
+	add_absent_hosts(network, group, out);
 }
 
 bool pool_network_has_changed(struct pool_network *network, const struct group *registry)

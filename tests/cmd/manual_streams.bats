@@ -39,9 +39,6 @@ catalog_examples() {
 	sed -E -e '/^\.Bl /,/^\.El/d; s/-offset 2n/-offset indent/' \
 		-e "s/ping 192\.0\.2\.7:6677/ping $bootstrap_address/" \
 		-e '/^\$ /b' \
-		-e 's/^[0-9a-f]{10}( +(infra1|app1|web1)) +[0-9]+( +[0-9]+){3}$/\\\&...\1 ... ... ... .../' \
-		-e 's/^(locks all .* -) +0( +infra1)$/\1 ...\2/' \
-		-e 's/^(orders +audit +0 +880) +[0-9]+/\1 .../' \
 		-e 's/^(2f9c81d0aa|57ef937305|b01f77c2e4|c4b5d6f645)/\\\&.../; s/ (57ef937305|b01f77c2e4)/ .../' \
 		-e 's/192\.0\.2\.[789]:[0-9]+| [0-9]\.[0-9]{3}/ .../g' "$man/mosaik-catalog.1"
 }
@@ -62,15 +59,10 @@ catalog_examples() {
 @test "mosaik-produce(1)" {
 	mkdir here
 	seq 20000 >here/disk.img
-	# --rewind needs a stored group. A running producer stores a new one only after a second, and the typist is faster.
-	on_host background mosaik-consume -q -e --as workers jobs
-	on_host mosaik-produce -q --data here/q --min-consumers 1 jobs </dev/null
-	status_of "$pid"
 	try "$man/mosaik-produce.1" DESCRIPTION
 	try "$man/mosaik-produce.1" EXAMPLES
 }
 
 @test "mosaik-consume(1)" {
 	try "$man/mosaik-consume.1" DESCRIPTION
-	try "$man/mosaik-consume.1" EXAMPLES
 }

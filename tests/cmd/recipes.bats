@@ -1,15 +1,24 @@
 #!/usr/bin/env bats
-# The recipes of mosaik-produce(1) and mosaik-logfiles(7), with stops and restarts. The commands are taken from the pages.
+# Recipes for logs, jobs and requests, with stops and restarts. The commands for logs are taken from mosaik-logfiles(7).
 load helper
 load ../roots
 
 without_pool='s/ --replicated//; s/--to end logs/--to end all-logs/'
 
+# Jobs and requests through a stream that is not replicated.
+other_recipes='mosaik produce --data jobs.d --enqueue jobs <jobs.txt
+mosaik produce --data jobs.d --linger inf --undelivered failed jobs </dev/null
+mosaik consume --as workers -P 4 --job-timeout 10m --drain 1m jobs -- xargs ./work
+ls *.png | mosaik produce --replies resize >done
+mosaik consume --reply -P 4 resize -- xargs ./resize'
+
 # recipe WORDS: prints the one command of the recipes that contains WORDS, after the sed script in $variant.
 recipe() {
 	local line man=$BATS_TEST_DIRNAME/../../man
-	line=$(sed -n '/^\.Sh RECIPES/,/^\.Sh STATISTICS/p; /^## Collect logs/,/^## /p' "$man/mosaik-produce.1" "$man/mosaik-logfiles.7.md" |
-		sed -e '/\\e$/{N;s/\\e\n *//}' | sed -n 's/ &$//; s/^[a-z]*\$ //p' | grep -F -- "$1" | sed "${variant:-}")
+	line=$({
+		sed -n '/^## Collect logs/,/^## /p' "$man/mosaik-logfiles.7.md" | sed -n 's/ &$//; s/^[a-z]*\$ //p'
+		echo "$other_recipes"
+	} | grep -F -- "$1" | sed "${variant:-}")
 	[ -n "$line" ] && [ "$(wc -l <<<"$line")" = 1 ] && echo "$line"
 }
 

@@ -52,9 +52,6 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 	printf '\xff' | mosaik-map put conf b -
 	eventually grep -qxF "{'b': b'\\xff'}" config.out
 
-	sed -n '/^# backup\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-recipes.7.md" >backup.py
-	eventually python3 backup.py
-
 	sed -n '/^# billing\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-guide.7.md" >billing.py
 	printf '%s\n' x 7 | mosaik-produce --replicated orders
 	background python3 billing.py >billing.out

@@ -60,7 +60,7 @@ try_report() { try "$@" || try "$@"; }
 	eventually is_healthy 3
 	try "$operations" 'Create a store'
 	eventually is_healthy 5
-	for heading in 'Save the stores' 'Restore a store' 'Dump a running store'; do try "$operations" "$heading"; done
+	try "$operations" 'Back up and restore'
 }
 
 @test "mosaik-recovery(7): recover from quorum loss" {

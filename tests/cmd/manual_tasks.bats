@@ -128,3 +128,28 @@ check_failed_export_and_import_destroy_nothing() {
 	try "$recipes" 'Clean up'
 	eventually is_ready '$'
 }
+
+has_messages() { mosaik-consume logs --from begin --to end | sed -n 's/.* app line //p' | cmp - <(seq "$1"); } # COUNT
+
+@test "mosaik-guide(7): rsyslog ships its messages, also across a restart" {
+	command -v rsyslogd >/dev/null || skip "needs rsyslogd"
+	local modules count
+	ready mosaik-bootstrap --pool -q >/dev/null
+	mosaik-stream create logs -W "$(scaled 60)"
+	# rsyslog passes no environment. This script supplies the test's own, in place of mosaik.conf(5).
+	{ echo '#!/bin/bash' && export -p && echo 'exec mosaik "$@"'; } >program
+	chmod +x program
+	{
+		echo "global(workDirectory=\"$PWD\" processInternalMessages=\"on\" net.enableDNS=\"off\")"
+		echo "module(load=\"imfile\") input(type=\"imfile\" file=\"$PWD/input\" tag=\"app\")"
+		sed -n '/^# \/etc\/rsyslog/,/^```$/{/^```/!p}' "$guide" | sed "s|/bin/mosaik|$PWD/program|; s|/var/spool|$PWD|"
+	} >rsyslog.conf
+	modules=$(compgen -G "$(command -v rsyslogd).d/usr/lib/*/rsyslog") || true
+	for count in 1000 2000; do
+		seq -f 'line %g' $((count - 999)) "$count" >>input
+		background rsyslogd ${modules:+-M "$modules"} -n -f "$PWD/rsyslog.conf" -i NONE 2>>rsyslog.err
+		eventually has_messages "$count"
+		kill "$pid"
+		status_of "$pid"
+	done
+}

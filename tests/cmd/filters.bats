@@ -30,7 +30,7 @@ spool() {
 	selects '1' --where 'n<2'
 	selects '1 2' --where 'n<=2'
 	selects '10 11' --where 'n>2'
-	selects '2 10' --where 'n>=2' --where 'level>debug'
+	selects '2 10' --where 'n>=2' --where 'level>"debug"'
 	selects '2' --where 'path~/api/*'
 	selects '' --where 'level=fatal'
 	run -64 mosaik-consume --where '>=1' s
@@ -72,6 +72,10 @@ spool() {
 		selects 0 --where "v~$value"
 	done
 	run -64 mosaik-consume --where 'n<>2' s
+	for condition in 'n>5k' 'n>1,000' 'n>5 ' 'n>' 'n=' 'n<null'; do
+		run -64 mosaik-consume --as g --where "$condition" s
+		run -64 mosaik-stream create-group s g --where "$condition"
+	done
 	[[ $output == *'write !='* ]]
 }
 

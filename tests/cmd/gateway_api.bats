@@ -168,6 +168,7 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	reads() { post 200 stream/s/read "$1" && [ "$(jq .seq <<<"$reply" | xargs)" = "$2" ]; }
 	seq -f '{"n":%g}' 0 11 | mosaik-produce --replicated s
 	reads '{"where":["n>=9","n!=10"]}' '9 11'
+	reads '{"where":["n>10","n!=\"\""]}' '11 12'
 	reads '{"where":["n~1*"],"count":2}' '1 10'
 	reads '{"prefix":"{\"n\":1","from":2,"where":[]}' '10 11'
 	reads '{"from":"end-2","to":"end"}' '10 11'

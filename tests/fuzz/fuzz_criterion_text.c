@@ -20,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size_t operator_size = text.size - parsed.path.size - parsed.value.size;
 
 		ASSERT(error == OK && (operator_size == 1 || operator_size == 2));
-		(void)criterion_find_mistake(&parsed, 1, mistake);
+		(void)criterion_accept(&parsed, 1, mistake);
 		field_survey_add(&survey, criteria, record);
 		bool is_match = criteria_match(criteria, record);
 

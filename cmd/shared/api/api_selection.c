@@ -66,8 +66,7 @@ static bool read_conditions(const struct api_value member[API_MEMBERS], struct c
 	}
 	char mistake[CRITERION_MISTAKE_SIZE];
 
-	return !criterion_find_mistake(list->criterion, list->count, mistake) ||
-		api_fail(error, 400, "usage", "'where': %s", mistake);
+	return criterion_accept(list->criterion, list->count, mistake) || api_fail(error, 400, "usage", "'where': %s", mistake);
 }
 
 static bool read_criteria(const struct api_value member[API_MEMBERS], struct criteria **out, struct api_error *error)

@@ -27,10 +27,10 @@ void group_options_criteria(const char *prefix, const struct texts *where, struc
 		criterion[count++] = (struct criterion){.kind = CRITERION_PREFIX, .value = bytes_of_text(prefix)};
 	for (size_t i = 0; i < where->count; i++)
 		criterion[count++] = where_of(where->text[i]);
+	if (!criterion_accept(criterion, count, mistake))
+		usage_error("--where: %s", mistake);
 	if (count > 0 && criteria_encode(criterion, count, out) != OK)
 		usage_error("--prefix and --where: the conditions are longer than %d bytes", CRITERIA_SIZE_MAX);
-	if (criterion_find_mistake(criterion, count, mistake))
-		usage_error("--where: %s", mistake);
 }
 
 struct group_mode group_options_order(bool is_total, const char *field)

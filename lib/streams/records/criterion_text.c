@@ -6,6 +6,7 @@
 
 #include "core/base/minmax.h"
 #include "core/base/text.h"
+#include "streams/records/decimal.h"
 #include "streams/records/wildcard.h"
 
 #define SHOWN_MAX 128 /* bytes of a condition in a message */
@@ -46,6 +47,52 @@ const char *criterion_parse(struct bytes text, struct criterion *out)
 	return "is not FIELD=VALUE, and has none of the operators != < <= > >= ~";
 }
 
+/* ---- quotes ---- */
+
+static bool skip_digits(struct bytes *rest, const char *separator, size_t digits)
+{
+	return text_skip(rest, separator) && text_span(rest, TEXT_DIGITS).size == digits;
+}
+
+/* Accepts 2026-01, 2026-01-31 and 2026-01-31T12, and after the hour the characters of a time and its zone. */
+static bool is_iso_date(struct bytes text)
+{
+	if (!skip_digits(&text, "", 4) || !skip_digits(&text, "-", 2))
+		return false;
+	if (text.size > 0 && !skip_digits(&text, "-", 2))
+		return false;
+	if (text.size > 0 && !skip_digits(&text, text.data[0] == ' ' ? " " : "T", 2))
+		return false;
+	return text_trim(text, TEXT_DIGITS ":.+-Z").size == 0;
+}
+
+/* Such a value is more often an unset variable or a mistyped number, and would then match nothing. */
+static bool needs_quotes(enum criterion_kind kind, struct bytes value)
+{
+	struct decimal number;
+
+	return value.size == 0 ||
+		(kind >= CRITERION_LESS && kind <= CRITERION_AT_LEAST && !decimal_parse(value, &number) && !is_iso_date(value));
+}
+
+static bool is_quoted(struct bytes text)
+{
+	return text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') && text.data[text.size - 1] == text.data[0];
+}
+
+static struct bytes unquoted(struct bytes text)
+{
+	return bytes_of(text.data + 1, text.size - 2);
+}
+
+static bool has_needed_quotes(const struct criterion *criterion)
+{
+	struct bytes value = criterion->value;
+
+	return is_quoted(value) && value.data[0] == '"' && !text_has(unquoted(value), '"') &&
+		needs_quotes(criterion->kind, unquoted(value));
+}
+
 /* ---- mistakes ---- */
 
 static void put_condition(const struct criterion *criterion, struct buffer *out)
@@ -55,11 +102,6 @@ static void put_condition(const struct criterion *criterion, struct buffer *out)
 		if (operators[i].kind == criterion->kind)
 			buffer_append(out, bytes_of_text(operators[i].text));
 	buffer_append(out, criterion->value);
-}
-
-static bool is_quoted(struct bytes text)
-{
-	return text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') && text.data[text.size - 1] == text.data[0];
 }
 
 /* Turns =>, =< and =~ around. Without an operand, the second character cannot be meant as an operator. */
@@ -90,11 +132,12 @@ static const char *correct_one(struct criterion *criterion)
 		return "a second =";
 	if (reverse_operator(criterion))
 		return "a reversed operator";
-	if (text_span(&criterion->value, " ").size > 0)
-		return "a space after the operator";
-	if (!is_quoted(value))
+	criterion->value = text_trim(value, TEXT_SPACE);
+	if (criterion->value.size < value.size)
+		return "spaces around the value";
+	if (!is_quoted(value) || has_needed_quotes(criterion))
 		return NULL;
-	criterion->value = bytes_of(value.data + 1, value.size - 2);
+	criterion->value = unquoted(value);
 	return "quotes around the value";
 }
 
@@ -128,6 +171,19 @@ static bool has_second_condition(struct bytes value)
 	return text_has(value, '=') || text_has(value, '<') || text_has(value, '>') || text_has(value, '~');
 }
 
+/* Returns the mistake of a value that needs quotes. Appends the condition with them, if the value has none inside. */
+static const char *add_quotes(const struct criterion *criterion, struct buffer *out)
+{
+	if (!text_has(criterion->value, '"')) {
+		put_condition(&(struct criterion){criterion->kind, criterion->path, bytes_of_text("\"")}, out);
+		buffer_append(out, criterion->value);
+		buffer_append(out, bytes_of_text("\""));
+	}
+	return criterion->value.size == 0 ? "no value; if the empty string is meant, it needs double quotes"
+					  : "neither a number such as 5000 nor a date such as 2026-01-31; "
+					    "if a string is meant, it needs double quotes";
+}
+
 /* Returns the first mistake, or NULL. Appends the corrected condition, if there is one. */
 static const char *correct(struct criterion criterion, struct buffer *out)
 {
@@ -135,12 +191,14 @@ static const char *correct(struct criterion criterion, struct buffer *out)
 
 	while (correct_one(&criterion) != NULL)
 		continue;
+	bool is_literal = has_needed_quotes(&criterion);
+
 	if (criterion.path.size == 0)
 		return "no field before its operator";
 	if (text_ends_with(criterion.path, "!"))
 		return "a negated operator, and only != exists";
 	if (text_has(criterion.path, '<') || text_has(criterion.path, '>') ||
-		(criterion.kind != CRITERION_WILDCARD && has_second_condition(criterion.value)))
+		(criterion.kind != CRITERION_WILDCARD && !is_literal && has_second_condition(criterion.value)))
 		return "two operators; give each condition separately, or match such a value with ~ and a ? for each =";
 	if (text_has(criterion.path, '~')) {
 		put_condition(&criterion, out);
@@ -148,6 +206,8 @@ static const char *correct(struct criterion criterion, struct buffer *out)
 			out->data[i] = out->data[i] == '=' ? '?' : out->data[i];
 		return "an = in its pattern, where it would be split";
 	}
+	if (!is_literal && needs_quotes(criterion.kind, criterion.value))
+		return add_quotes(&criterion, out);
 	put_condition(&(struct criterion){.kind = criterion.kind, .path = criterion.path}, out);
 	if (criterion.kind != CRITERION_WILDCARD)
 		buffer_append(out, criterion.value);
@@ -171,15 +231,20 @@ static bool find_foreign_syntax(const struct criterion *criterion, char out[CRIT
 	return cause != NULL;
 }
 
-bool criterion_find_mistake(const struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE])
+bool criterion_accept(struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE])
 {
-	for (size_t i = 0; i < count; i++)
-		if (criterion[i].kind != CRITERION_PREFIX && find_foreign_syntax(&criterion[i], out))
-			return true;
+	for (size_t i = 0; i < count; i++) {
+		if (criterion[i].kind == CRITERION_PREFIX)
+			continue;
+		if (find_foreign_syntax(&criterion[i], out))
+			return false;
+		if (has_needed_quotes(&criterion[i]))
+			criterion[i].value = unquoted(criterion[i].value);
+	}
 	const struct criterion *conflict = criteria_find_conflict(criterion, count);
 
 	if (conflict == NULL)
-		return false;
+		return true;
 	if (conflict->kind == CRITERION_PREFIX)
 		snprintf(out, CRITERION_MISTAKE_SIZE, "a condition needs a JSON object, and none starts with the prefix '%.*s'",
 			SHOWN(conflict->value));
@@ -191,5 +256,5 @@ bool criterion_find_mistake(const struct criterion *criterion, size_t count, cha
 			"every condition must hold, but '%.*s' has two values; use one consumer or group for each, "
 			"or exclude the other values with '%.*s!=VALUE'",
 			SHOWN(conflict->path), SHOWN(conflict->path));
-	return true;
+	return false;
 }

@@ -13,9 +13,13 @@ const char *criterion_parse(struct bytes text, struct criterion *out);
 #define CRITERION_MISTAKE_SIZE 512
 
 /*
- * Checks a new filter for the syntax of other languages, and for conditions that exclude each other. A consumer group with
- * such a filter would finish every record unread. If it returns true, `out` has the cause and, if possible, the correction.
+ * Checks a parsed filter for the syntax of other languages, for a value that lacks its quotes, and for conditions that exclude
+ * each other. A consumer group with such a filter would finish every record unread. If it returns false, `out` has the cause
+ * and, if possible, the correction.
+ *
+ * Double quotes are required around an empty value, and around a bound that is neither a number nor an ISO date. They are
+ * refused elsewhere. This function removes them.
  */
-bool criterion_find_mistake(const struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE]);
+bool criterion_accept(struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE]);
 
 #endif

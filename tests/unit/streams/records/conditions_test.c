@@ -90,7 +90,7 @@ static const char *mistake_of(const char *conditions)
 
 	for (struct bytes rest = bytes_of_text(conditions); rest.size > 0; count++)
 		assert_null(criterion_parse(text_take(&rest, ";"), &criterion[count]));
-	return criterion_find_mistake(criterion, count, mistake) ? mistake : "";
+	return criterion_accept(criterion, count, mistake) ? "" : mistake;
 }
 
 static void a_mistake_is_reported_with_a_correction_that_has_none(void **state)
@@ -98,12 +98,17 @@ static void a_mistake_is_reported_with_a_correction_that_has_none(void **state)
 	static const char *const corrections[][2] = {{"a==b", "a=b"}, {"a!==b", "a!=b"}, {".a=b", "a=b"}, {"$.a.b=c", "a.b=c"},
 		{"a = b", "a=b"}, {"a= b", "a=b"}, {"a> 1", "a>1"}, {"a=>1", "a>=1"}, {"a=<1", "a<=1"}, {"a=~b*", "a~b*"},
 		{"a=\"b\"", "a=b"}, {" .a == 'b c'", "a=b c"}, {"a~*b=c=*", "a~*b?c?*"},
-		{"a~x[[:digit:][:upper:]]*", "a~x[0-9A-Z]*"}};
+		{"a~x[[:digit:][:upper:]]*", "a~x[0-9A-Z]*"}, {"a>5 ", "a>5"}, {"a=5\r", "a=5"}, {"a>\"5\"", "a>5"},
+		{"a>5k", "a>\"5k\""}, {"a>1,000", "a>\"1,000\""}, {"a<=null", "a<=\"null\""}, {"a=>'b'", "a>=\"b\""},
+		{"a>", "a>\"\""}, {"a=", "a=\"\""}, {"a!= ", "a!=\"\""}, {"a~", "a~\"\""}, {"a>2026-1-5", "a>\"2026-1-5\""},
+		{"a>\"2026-01-05\"", "a>2026-01-05"}};
 	static const char *const refused[] = {"a!~b", ".=b", " =b", "a>1&&b=2", "a=1;a=2", "a=1;b=1;a!=1", "a>=1 and b=2",
-		"a=1||a=2", "a<1 OR a>2", "a=1,b=2", "a=1 b=2", "a=1&b=2", "a>1,b<2", "a!=1, b~x*"};
-	static const char *const accepted[] = {"a=b=c", "a=", "a=>", "a=\"", "a b=c d", "a~>1", "a~~b", "a!=<b>", "a~\\\"b\"",
+		"a=1||a=2", "a<1 OR a>2", "a=1,b=2", "a=1 b=2", "a=1&b=2", "a>1,b<2", "a!=1, b~x*", "a>\"x\" and b<\"y\"",
+		"a>\"x", "a>2026-01-05x", "a>2026-01-05T1", "a>0x10"};
+	static const char *const accepted[] = {"a=b=c", "a=>", "a=\"", "a b=c d", "a~>1", "a~~b", "a!=<b>", "a~\\\"b\"",
 		"a~\\[:digit:]", "a=[:digit:]", "a=1;a=1", "a!=1;a!=2", "a=1;a!=2", "a=1;a~2", "a=1;b=2", "a=this and that",
-		"a=1,2", "a=b=c,d", "a~1,b?2"};
+		"a=1,2", "a=b=c,d", "a~1,b?2", "a>-.5e3", "a<2026-02", "a>=2026-01-31 12:00", "a<2026-01-31T12:00:00.5+01:00",
+		"a>\" x, <y \""};
 	char ending[TEXT_MAX];
 
 	(void)state;
@@ -117,6 +122,20 @@ static void a_mistake_is_reported_with_a_correction_that_has_none(void **state)
 		assert_string_not_equal(mistake_of(refused[i]), "");
 	for (size_t i = 0; i < COUNT(accepted); i++)
 		assert_string_equal(mistake_of(accepted[i]), "");
+}
+
+static void needed_quotes_are_no_part_of_the_value(void **state)
+{
+	static const char *const rows[][2] = {{"a>\"5k\"", "5k"}, {"a=\"\"", ""}, {"a<\"'b'\"", "'b'"}, {"a=\"", "\""}};
+	char mistake[CRITERION_MISTAKE_SIZE];
+	struct criterion criterion;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		assert_null(criterion_parse(bytes_of_text(rows[i][0]), &criterion));
+		assert_true(criterion_accept(&criterion, 1, mistake));
+		assert_true(text_is(criterion.value, rows[i][1]));
+	}
 }
 
 static void a_condition_on_an_array_holds_for_any_element(void **state)
@@ -371,6 +390,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_condition_splits_at_its_first_equals_sign),
 		cmocka_unit_test(a_mistake_is_reported_with_a_correction_that_has_none),
+		cmocka_unit_test(needed_quotes_are_no_part_of_the_value),
 		cmocka_unit_test(a_condition_on_an_array_holds_for_any_element),
 		cmocka_unit_test(an_object_counts_as_a_missing_field),
 		cmocka_unit_test(cases_beyond_the_model),

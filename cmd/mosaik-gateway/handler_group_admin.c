@@ -77,6 +77,7 @@ static const struct {
 	[ADMIN_REJECTED] = {503, "busy", "the stream is being restored or recovered"},
 	[ADMIN_NO_GROUP] = {404, "no-group", "the stream has no such consumer group; 'groups' lists them"},
 	[ADMIN_PAST_END] = {400, "offset", "that offset is beyond the end of the stream; 'info' shows it"},
+	[ADMIN_MISSED] = {410, "missed", "records from that position on may have been deleted; 'begin' accepts that"},
 	[ADMIN_IN_USE] = {409, "in-use", "the consumer group has members; stop them first"},
 	[ADMIN_OTHER_SHAPE] = {409, "exists",
 		"the consumer group exists with another filter or order, which cannot be changed"},

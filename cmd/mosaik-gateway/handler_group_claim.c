@@ -121,6 +121,10 @@ static void refuse(struct task *task, enum stream_lease_verdict verdict)
 	else if (verdict == STREAM_LEASE_CONFLICT)
 		api_fail(&task->error, 409, "mismatch", "consumer group '%s' has another filter or order; omit them to join it",
 			group);
+	else if (verdict == STREAM_LEASE_MISSED)
+		api_fail(&task->error, 410, "missed", "records since 'from' may have been deleted; 'begin' accepts that");
+	else if (verdict == STREAM_LEASE_PAST_END)
+		api_fail(&task->error, 400, "offset", "'from' is beyond the end of the stream; 'info' shows it");
 	else if (verdict == STREAM_LEASE_NO_ROOM)
 		api_fail(&task->error, 503, "full", "the stream has no room for another group or another waiting claim");
 	else

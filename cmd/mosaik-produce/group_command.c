@@ -13,6 +13,7 @@
 #include "disk/journal/journal_survey.h"
 #include "io/os/host.h"
 #include "streams/ledger/ledger.h"
+#include "streams/records/time_gap.h"
 
 /* A running producer stores the offsets only twice a second. */
 #define RUNNING_NOTE ", less any that it has just acknowledged; the producer logs the final count"
@@ -27,7 +28,9 @@ static struct inbox_command rewind_to(const char *data, const struct id *journal
 
 		if (error != 0)
 			fail(EXIT_IO, "storage", NULL, "cannot read the journal in '%s': %s", data, strerror(error));
-		where = (struct origin){ORIGIN_RECORD, stored.next > where.value ? stored.next - where.value : 0};
+		uint64_t offset = u64_less(stored.next, where.value);
+
+		where = offset < stored.first ? (struct origin){ORIGIN_OLDEST, 0} : (struct origin){ORIGIN_RECORD, offset};
 	}
 	if (where.kind == ORIGIN_OLDEST)
 		return (struct inbox_command){.kind = INBOX_REWIND_OLDEST};
@@ -117,14 +120,15 @@ static void check_rewind(struct group_request *request)
 			"offset %" PRIu64 " is past the end of the journal, which is %" PRIu64
 			"; consumer group '%s' is unchanged",
 			offset, stored.next, request->name);
+	if (is_time ? time_gap_is_possible(offset, stored.first) : change->kind == INBOX_REWIND_OFFSET && offset < stored.first)
+		fail(EXIT_DATA, "missed", NULL,
+			"the records before offset %" PRIu64 " were deleted, so consumer group '%s' is unchanged; "
+			"'begin' accepts that",
+			stored.first, request->name);
 	if (effect.skipped > 0)
 		warn("consumer group '%s' moves to offset %" PRIu64 ", and skips %" PRIu64 " unfinished records%s%s",
 			request->name, offset, effect.skipped, is_time ? " that are older than the given time" : "",
 			journal_label_find_uses(&request->label).own == JOURNAL_USE_RUNNING ? RUNNING_NOTE : "");
-	if (change->kind == INBOX_REWIND_OFFSET && offset < stored.first)
-		warn("%" PRIu64
-		     " of the requested records are no longer retained; consumer group '%s' moves to offset %" PRIu64,
-			stored.first - offset, request->name, stored.first);
 }
 
 static void warn_deleted_counts(const struct group_request *request)

@@ -39,6 +39,11 @@ static void report_refusal(const char *stream, const char *group, const struct c
 			group);
 	else if (admin->verdict == ADMIN_PAST_END)
 		report("offset", NULL, "stream '%s' ends at offset %" PRIu64 "; nothing was changed", stream, admin->info.next);
+	else if (admin->verdict == ADMIN_MISSED)
+		report("missed", NULL,
+			"the records of stream '%s' before offset %" PRIu64 " were deleted, so nothing was changed; "
+			"'begin' accepts that",
+			stream, admin->offset);
 	else if (admin->verdict == ADMIN_OTHER_SHAPE)
 		report("exists", NULL,
 			"consumer group '%s' exists with another filter or order, which cannot be changed; "

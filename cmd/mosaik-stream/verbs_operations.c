@@ -34,15 +34,6 @@ static struct retry_policy policy_of(const struct store_settings *settings)
 	return retry;
 }
 
-static void warn_if_deleted(const struct consumer_admin *admin, const char *verb)
-{
-	const struct origin position = admin->order.position;
-	uint64_t wanted = position.kind == ORIGIN_RECORD ? position.value : admin->offset - admin->result.lost;
-
-	if (admin->has_changed && wanted < admin->offset)
-		warn("offset %" PRIu64 " is no longer retained: the group %s at %" PRIu64, wanted, verb, admin->offset);
-}
-
 int verbs_create_group(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;
@@ -59,8 +50,7 @@ int verbs_create_group(const struct stream_invocation *invocation)
 	order.criteria = buffer_bytes(&criteria);
 	order.hides_name = settings->common.no_names;
 	order.accepts_policy = settings->if_absent;
-	if (open_and_run(&client, invocation, order, from))
-		warn_if_deleted(&client.admin, "starts");
+	(void)open_and_run(&client, invocation, order, from);
 	buffer_fini(&criteria);
 	return verbs_close(&client, NULL);
 }
@@ -120,7 +110,8 @@ int verbs_rewind(const struct stream_invocation *invocation)
 
 	if (!open_and_run(&client, invocation, operation_on(invocation->operand[0], OPERATION_REWIND), to))
 		return verbs_close(&client, NULL);
-	warn_if_deleted(&client.admin, "continues");
+	if (client.admin.result.lost > 0)
+		warn("records were deleted during the rewind: the group continues at offset %" PRIu64, client.admin.offset);
 	if (client.admin.result.records > 0)
 		warn("consumer group '%s' skips %" PRIu64 " unfinished records", invocation->operand[0],
 			client.admin.result.records);

@@ -168,7 +168,7 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	reads() { post 200 stream/s/read "$1" && [ "$(jq .seq <<<"$reply" | xargs)" = "$2" ]; }
 	seq -f '{"n":%g}' 0 11 | mosaik-produce --replicated s
 	reads '{"where":["n>=9","n!=10"]}' '9 11'
-	reads '{"where":["n>10","n!=\"\""]}' '11 12'
+	reads '{"where":["n>10","n!=\"\""]}' 11
 	reads '{"where":["n~1*"],"count":2}' '1 10'
 	reads '{"prefix":"{\"n\":1","from":2,"where":[]}' '10 11'
 	reads '{"from":"end-2","to":"end"}' '10 11'
@@ -176,7 +176,7 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	reads '{"from":"@0","to":"2001-01-01T00:00:00+01:00","wait":600}' ''
 	eventually reads '{"from":11,"to":"-0s"}' 11
 	for body in '{"where":"n=1"}' '{"where":[1]}' '{"where":["n"]}' '{"from":"noon"}' '{"to":"9999-01-01"}' '{"to":true}' \
-		'{"where":["n==1"]}' '{"where":["n=1","n=2"]}' '{"from":"-2"}' '{"from":"25-01-04"}'; do
+		'{"where":["n==1"]}' '{"where":["n>5k"]}' '{"where":["n=1","n=2"]}' '{"from":"-2"}' '{"from":"25-01-04"}'; do
 		post 400 stream/s/read "$body" '*"usage"*'
 	done
 	reads '{"where":["n>12"],"wait":0.1}' ''

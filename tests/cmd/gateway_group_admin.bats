@@ -106,3 +106,19 @@ has_run() { [ "$(xargs <ran)" = "$1" ]; }
 	status_of "$waiter"
 	[ "$(<idle)" = '{"running":0}' ]
 }
+
+@test "no group starts or continues at records that were deleted" {
+	daemon 'stream s --keep 1G'
+	gateway g
+	seq 0 3 | mosaik-produce --replicated s
+	mosaik-stream create-group s g
+	mosaik-stream trim s 2
+	for where in 1 '"-1h"'; do
+		post 410 stream/s/rewind "{\"as\":\"g\",\"to\":$where}" '*"missed"*'
+		post 410 stream/s/create-group "{\"as\":\"new\",\"from\":$where}" '*"missed"*'
+		post 410 stream/s/claim "{\"as\":\"new\",\"from\":$where}" '*"missed"*'
+	done
+	post 400 stream/s/claim '{"as":"new","from":5}' '*"offset"*'
+	post 200 stream/s/claim '{"as":"new","from":"begin"}' '*"seq":2*'
+	post 200 stream/s/claim '{"as":"new","from":1}' '*"seq":3*'
+}

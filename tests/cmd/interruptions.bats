@@ -148,13 +148,17 @@ stopped_between_records() {
 	grep -q "skipped 3 unfinished records of consumer group 'g'" producer.err
 }
 
-@test "--rewind warns if the requested records are deleted" {
+@test "--rewind is refused if the requested records are deleted" {
 	wide 1 1100 | store
 	echo last | store
 	drain --as g
 	first=$(segments | head -n 1)
-	run -0 mosaik-produce --data d --rewind g=2 s
-	[[ $output == *" $((10#${first##*/} - 2)) of the requested records are no longer retained"* ]]
+	for where in 2 -1h; do
+		run -65 mosaik-produce --data d --rewind "g=$where" s
+		[[ $output == *"before offset $((10#${first##*/})) were deleted"* ]]
+	done
+	mosaik-produce --data d --rewind g=end-9999 s
+	mosaik-produce --data d --rewind g=begin s
 }
 
 # ---- the inbox ----

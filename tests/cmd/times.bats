@@ -95,7 +95,16 @@ reads_with_gap() {
 	reads_with_gap '' --from 2001-01-01 --to "$(after 0)"
 	reads '2 3' --from -36h --to end
 	reads '' --from begin --to "$(after 0)"
-	reads 2 --as g --from "$(after 0)" -c 1
+	reads_with_gap 2 --as g --from "$(after 0)" -c 1
+	reads 2 --as h --from "$(after 1)" -c 1
+	for where in 1 "$(after 0)"; do
+		run -65 "${shifted[@]}" mosaik-stream rewind s g "$where"
+		[[ $output == *'error[missed]'*'before offset 2'* ]]
+		run -65 "${shifted[@]}" mosaik-stream create-group s new --from "$where"
+		"${shifted[@]}" mosaik-stream create-group s g --from "$where"
+	done
+	[ "$(mosaik-stream groups s -o offset | xargs)" = '3 3' ]
+	for where in "$(after 1)" begin end-9; do "${shifted[@]}" mosaik-stream rewind s g "$where"; done
 }
 
 @test "so does a read of a journal" {

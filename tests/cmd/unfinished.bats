@@ -31,8 +31,8 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	eventually has_info first 3
 	mosaik stream dismiss orders billing
 	eventually has_info first,records '10 0'
-	run -0 --separate-stderr mosaik stream rewind orders audit 2
-	[[ $stderr == *"offset 2 is no longer retained"* ]]
+	run -65 mosaik stream rewind orders audit 2
+	[[ $output == *"error[missed]"*"before offset 10 were deleted"* ]]
 }
 
 @test "an edit deletes finished records only with --force, and the last group leaves the rest" {

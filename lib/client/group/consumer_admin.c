@@ -52,11 +52,20 @@ static void set_offset(struct consumer_admin *admin, uint64_t offset)
 {
 	const struct admin_order *order = &admin->order;
 
+	admin->wanted = offset;
 	admin->offset = admin->order.operation.offset = u64_max(u64_min(offset, admin->info.next), admin->info.first);
 	if (order->action == ADMIN_LOCATE)
 		end(admin, ADMIN_DONE);
 	else
 		admin->phase = order->name.size > 0 ? ADMIN_AT_GROUP : ADMIN_AT_SCAN;
+}
+
+/* Only an offset or a time requests particular records. */
+static bool misses_records(const struct consumer_admin *admin)
+{
+	enum origin_kind kind = admin->order.position.kind;
+
+	return (kind == ORIGIN_RECORD || kind == ORIGIN_AGE) && admin->wanted < admin->offset;
 }
 
 static void on_info(struct consumer_admin *admin, msec now, struct bytes answer)
@@ -122,6 +131,8 @@ static void on_found(struct consumer_admin *admin)
 		admin->phase = ADMIN_AT_LISTED;
 	else if (order->action == ADMIN_CREATE)
 		end(admin, compare(order, &admin->group));
+	else if (misses_records(admin))
+		end(admin, ADMIN_MISSED);
 	else if (order->action == ADMIN_OPERATE)
 		admin->phase = ADMIN_AT_LEADER;
 	else if (admin->group.members > 0)
@@ -139,6 +150,10 @@ static void on_group(struct consumer_admin *admin, struct bytes answer)
 	forget_group(admin);
 	if (answer.size == 0 && is_scan) {
 		end(admin, order->name.size > 0 ? ADMIN_NO_GROUP : ADMIN_DONE);
+		return;
+	}
+	if (answer.size == 0 && order->action == ADMIN_CREATE && misses_records(admin)) {
+		end(admin, ADMIN_MISSED);
 		return;
 	}
 	if (answer.size == 0) {
@@ -272,7 +287,8 @@ static void on_result(struct consumer_admin *admin, msec now, struct bytes answe
 static struct stream_query query_of(const struct consumer_admin *admin, msec now)
 {
 	if (admin->phase == ADMIN_AT_TIME)
-		return stream_query_offset_at((msec)admin->order.position.value + now - admin->started_at, admin->order.date);
+		return (admin->order.action == ADMIN_LOCATE ? stream_query_offset_at : stream_query_start_at)(
+			(msec)admin->order.position.value + now - admin->started_at, admin->order.date);
 	if (admin->phase == ADMIN_AT_GROUP)
 		return (struct stream_query){STREAM_QUERY_GROUP, .id = admin->order.id};
 	if (admin->phase == ADMIN_AT_SCAN)

@@ -44,6 +44,7 @@ enum admin_verdict {
 	ADMIN_REJECTED, /* the stream is being restored or recovered */
 	ADMIN_NO_GROUP,
 	ADMIN_PAST_END,
+	ADMIN_MISSED, /* records from the offset or time on may have been deleted */
 	ADMIN_IN_USE, /* the group has members */
 	ADMIN_OTHER_SHAPE, /* it exists with another filter or order */
 	ADMIN_OTHER_POLICY,
@@ -83,6 +84,7 @@ struct consumer_admin { /* the driver only reads */
 		ADMIN_AT_END
 	} phase;
 	msec started_at;
+	uint64_t wanted; /* `offset` before it was limited to the retained records */
 	unsigned puts;
 	uint64_t request; /* the id for the leader; it changes with each result */
 	struct blob *answer; /* that `stored` and `group` borrow from */

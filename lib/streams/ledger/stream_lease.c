@@ -239,7 +239,7 @@ enum error stream_lease_answer_decode(struct bytes encoded, const struct stream_
 	struct cbor in;
 
 	cbor_init_array(&in, encoded, ANSWER_FIELDS);
-	read.verdict = (enum stream_lease_verdict)cbor_uint_up_to(&in, STREAM_LEASE_REPEATED);
+	read.verdict = (enum stream_lease_verdict)cbor_uint_up_to(&in, STREAM_LEASE_PAST_END);
 	read.run = cbor_uint(&in);
 	read.epoch = cbor_uint(&in);
 	read.waited = (msec)cbor_uint_up_to(&in, TIME_MAX);

@@ -331,6 +331,10 @@ static enum stream_lease_verdict create_group(struct producer *producer, msec no
 		return STREAM_LEASE_NO_ROOM;
 	if (claim->start >= CLAIM_FROM_AGE)
 		return STREAM_LEASE_REPEATED;
+	if (claim->start == CLAIM_FROM_OFFSET && wanted < producer_first(producer))
+		return STREAM_LEASE_MISSED;
+	if (claim->start == CLAIM_FROM_OFFSET && wanted > producer->next)
+		return STREAM_LEASE_PAST_END;
 	struct beginning begin = {.next = u64_max(u64_min(wanted, producer->next), producer_first(producer))};
 
 	account_set_label(crew_create(producer, now, &wish, begin, criteria)->account, claim->label);

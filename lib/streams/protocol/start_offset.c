@@ -77,10 +77,10 @@ uint64_t start_offset_last(const struct producer *producer, const struct wish *w
 	return u64_max(u64_min(end - u64_min(wish->from.value, end), producer->next), producer_first(producer));
 }
 
-/* A limit of 0 only looks up an offset; see source_request.c. A gap would pause a new ordered group. */
+/* A limit of 0 only looks up an offset; see source_request.c. */
 bool start_offset_misses_by_time(const struct wish *wish)
 {
-	return wish->room == 0 && !(wish->intro.to.kind == LIMIT_OFFSET && wish->intro.to.offset == 0);
+	return wish->intro.to.kind != LIMIT_OFFSET || wish->intro.to.offset != 0;
 }
 
 /* Expired records are reported as a gap only to a consumer that requests an explicit offset or time. */

@@ -4,16 +4,21 @@
 
 #include "streams/records/retention_clock.h"
 
+/* found: the offset for a time among the retained records, which start at `first`. */
+static inline bool time_gap_is_possible(uint64_t found, uint64_t first)
+{
+	return found == first && first > 0;
+}
+
 /*
- * found: the offset for `limit` among the retained records, which start at `first`. deleted_until: no deleted record is newer.
- * That date is not stored, so it is 0, for unknown, from a restart until the next deletion.
+ * deleted_until: no deleted record is newer. It is not stored, so it is 0, for unknown, from a restart until the next deletion.
  * Returns the offset of the last deleted record if that may be within the limit, so that the reader sees a gap; else `found`.
  */
 static inline uint64_t time_gap_start(uint64_t found, uint64_t first, msec deleted_until, struct age_limit limit)
 {
 	bool may_be_within = deleted_until == 0 || limit.wall - deleted_until <= limit.age;
 
-	return found == first && first > 0 && may_be_within ? first - 1 : found;
+	return time_gap_is_possible(found, first) && may_be_within ? first - 1 : found;
 }
 
 #endif

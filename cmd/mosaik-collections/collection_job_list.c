@@ -18,7 +18,7 @@ struct job_list {
 	bool counts; /* and prints no job */
 	uint64_t count; /* of the selected jobs */
 	struct buffer output;
-	size_t split_entries; /* that were left out */
+	const char *refusal; /* why an entry was left out; NULL: none was */
 };
 
 static void put_field(struct job_list *list, enum type type, struct bytes value, const char *separator)
@@ -40,9 +40,10 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 		return;
 	if (list->options.columns.count > 0) {
 		const struct verb_call call = {.shape = &list->shape, .options = &list->options};
+		const char *refusal = verb_why_unlisted(&call, part);
 
-		if (verb_splits_entry(&call, part))
-			list->split_entries++;
+		if (refusal)
+			list->refusal = refusal;
 		else
 			verb_show_entry(&call, index, part, output);
 		return;
@@ -99,8 +100,8 @@ int collection_held_run(const struct collection_invocation *invocation)
 		verb_show_count(&(struct verb_call){.options = &list.options}, list.count, &list.output);
 	if (status == EXIT_NO)
 		status = collection_check_torn(&list.shape, list.pages.first, list.pages.last);
-	if (status == EXIT_YES && list.split_entries > 0) {
-		report("refused", NULL, VERB_SPLIT_ENTRY);
+	if (status == EXIT_YES && list.refusal) {
+		report("refused", NULL, "%s", list.refusal);
 		status = EXIT_DATA;
 	}
 	status = collection_end(remote, &list.output, status);

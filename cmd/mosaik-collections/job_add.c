@@ -14,6 +14,7 @@
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/sequence.h"
+#include "stores/entries/entry_line.h"
 
 #define BATCH_BYTES (128u << 10)
 #define BATCH_JOBS 4096
@@ -127,6 +128,10 @@ static enum feed_status read_value(struct job_adder *adder)
 		if (status != FEED_RECORD)
 			return status;
 		adder->line++;
+		if (entry_line_check(&adder->shape, LINE_OF_ENTRY, record) == LINE_HAS_NUL) {
+			report("entry", NULL, "line %" PRIu64 " has a NUL byte; if NUL ends each value, add -0", adder->line);
+			return FEED_BAD;
+		}
 		record = values_trimmed(type, record);
 		if (adder->lines)
 			field_warn(adder->line,
@@ -223,7 +228,7 @@ int collection_add_run(const struct collection_invocation *invocation)
 		struct uv_loop_s *loop = runtime_loop(remote_runtime(adder.remote));
 
 		if (settings->common.null)
-			adder.records = feed_open(loop, FRAMING_NULL, GROUP_COMMAND_MAX);
+			adder.records = feed_open_null(loop, GROUP_COMMAND_MAX);
 		else
 			adder.lines = text_feed_open(loop, TEXT_LINES, GROUP_COMMAND_MAX);
 		status = add_all(&adder);

@@ -16,7 +16,7 @@ static bool read_state(enum collection_kind kind, struct bytes line, struct entr
 	struct buffer object = {0};
 	bool is_valid = document_read(line, DOCUMENT_AS_GIVEN, &object, &fault);
 
-	values_members_find(buffer_bytes(&object), &members);
+	entry_members_find(buffer_bytes(&object), &members);
 	(void)values_members_check(kind, &members, problem);
 	is_valid = is_valid && values_state_read(kind, members.value[MEMBER_STATE], out, problem) == OK;
 	buffer_fini(&object);

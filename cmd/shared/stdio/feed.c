@@ -18,6 +18,7 @@ struct feed {
 	struct blob *batch;              /* `rest` is the part of it that was not returned yet */
 	struct bytes rest;
 	bool readable;
+	enum { LAST_BYTE_IGNORED, LAST_BYTE_NUL, LAST_BYTE_OTHER } last_byte; /* for feed_open_null */
 };
 
 static void on_input(void *self)
@@ -34,6 +35,14 @@ struct feed *feed_open(struct uv_loop_s *loop, enum framing framing, size_t reco
 	feed->reader = record_reader_new(framing, record_max);
 	feed->input = input_open(loop, STDIN_FILENO, on_input, feed);
 	feed->readable = true;
+	return feed;
+}
+
+struct feed *feed_open_null(struct uv_loop_s *loop, size_t record_max)
+{
+	struct feed *feed = feed_open(loop, FRAMING_NULL, record_max);
+
+	feed->last_byte = LAST_BYTE_NUL;
 	return feed;
 }
 
@@ -67,12 +76,18 @@ static enum feed_status fill(struct feed *feed)
 	space = record_reader_space(feed->reader, &room);
 	switch (input_read(feed->input, space, room, &size)) {
 	case STDIO_OK:
+		if (feed->last_byte != LAST_BYTE_IGNORED && size > 0)
+			feed->last_byte = space[size - 1] == '\0' ? LAST_BYTE_NUL : LAST_BYTE_OTHER;
 		record_reader_filled(feed->reader, size);
 		return FEED_RECORD;
 	case STDIO_AGAIN:
 		feed->readable = false;
 		return FEED_WAIT;
 	case STDIO_END:
+		if (feed->last_byte == LAST_BYTE_OTHER) {
+			report("framing", NULL, "the input does not end with a NUL; if it consists of lines, omit -0");
+			return FEED_BAD;
+		}
 		input_over(feed);
 		return FEED_RECORD;
 	case STDIO_FAILED:

@@ -10,6 +10,8 @@ struct uv_loop_s;
 struct feed;
 
 struct feed *feed_open(struct uv_loop_s *loop, enum framing framing, size_t record_max);
+/* For FRAMING_NULL, but a last record without its NUL is bad, because it may be a list of lines. */
+struct feed *feed_open_null(struct uv_loop_s *loop, size_t record_max);
 void feed_close(struct feed *feed);      /* the loop must run once more; NULL is fine */
 
 enum feed_status {

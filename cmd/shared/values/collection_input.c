@@ -26,6 +26,7 @@
 #include "cmd/shared/formats/csv.h"
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/stdio/text_feed.h"
+#include "stores/entries/entry_line.h"
 #include "stores/values/document.h"
 #include "stores/collections/result.h"
 
@@ -86,7 +87,7 @@ struct collection_input *collection_input_open(const struct collection_input_opt
 	input->has_summary = isatty(STDERR_FILENO);
 	input->csv = values_csv_new(&input->shape, options->format.separator);
 	if (options->has_nul)
-		input->feed = feed_open(options->loop, FRAMING_NULL, LINE_MAX_BYTES);
+		input->feed = feed_open_null(options->loop, LINE_MAX_BYTES);
 	else
 		input->text = text_feed_open(options->loop, TEXT_LINE_STARTS, LINE_MAX_BYTES);
 	return input;
@@ -326,8 +327,8 @@ static bool is_listed(const struct collection_input *input, struct bytes element
 		return false;
 	if (type_size(type) > 0 || (type != TYPE_JSON && element.data[0] == '"'))
 		return true;
-	values_members_find(buffer_bytes(scratch), &members);
-	return members.value[MEMBER_PART + first].size > 0 || members.value[MEMBER_PART_B64 + first].size > 0;
+	entry_members_find(buffer_bytes(scratch), &members);
+	return entry_members_have(&members, first);
 }
 
 /* Returns whether the input is one array that could be a list of entries, and nothing else. start: see text_in_peek. */
@@ -465,23 +466,21 @@ static enum error read_columns(struct collection_input *input, struct bytes reco
 /* Returns whether `ls` could have printed the JSON record as one key or value. */
 static bool may_be_ls(const struct collection_input *input)
 {
-	return input->format.kind == INPUT_DETECT && !input->has_keys && values_state_is_required(&input->shape);
+	return input->format.kind == INPUT_DETECT && values_state_is_required(&input->shape);
 }
 
-/* Returns whether a valid first record leaves it open if `ls` printed the input. `ls` prints a value of type json in one line. */
-static bool is_ambiguous(const struct collection_input *input, struct bytes record)
+/* Reports a valid first record that leaves it open whether `ls` printed the input. */
+static bool refuse_ambiguous(const struct collection_input *input, struct bytes record)
 {
-	struct document_fault fault;
-	struct buffer object = {0};
-	struct entry_members members = {0};
-
 	if (input->count > 0 || !may_be_ls(input) ||
-		!(is_text(input, first_part(input)) || text_in_has_json_lines(text_feed_text(input->text))))
+		!entry_line_is_ambiguous(input->shape.type[first_part(input)], record,
+			text_in_has_json_lines(text_feed_text(input->text))))
 		return false;
-	if (text_starts_with(record, "{") && document_read_envelope(record, &object, &fault))
-		values_members_find(buffer_bytes(&object), &members);
-	buffer_fini(&object);
-	return members.value[MEMBER_STATE].size == 0;
+	report("entry", NULL, "line %" PRIu64 " can be read in two ways: %s", input->line,
+		input->has_keys ? "print the keys of a JSON array with jq -r '.[]', or end each key with a NUL and use -0"
+				: "use --format ls to load each line whole, as ls prints it, "
+				  "or --format dump to load the entries in its JSON");
+	return true;
 }
 
 static bool read_object(struct collection_input *input, struct bytes record, struct buffer part[PARTS],
@@ -506,15 +505,11 @@ static enum feed_status read_json(struct collection_input *input, struct bytes r
 		is_valid = read_object(input, record, part, problem);
 	else if (!may_be_ls(input) || input->count == 0 || !text_in_has_json_lines(text_feed_text(input->text)))
 		is_valid = values_read_alone(&input->shape, first, record, &part[first], problem) == OK;
-	if (is_valid && is_ambiguous(input, record)) {
-		report("entry", NULL, "line %" PRIu64 " can be read in two ways: use --format ls to load each line whole, "
-			"as ls prints it, or --format dump to load the entries in its JSON", input->line);
-		return FEED_BAD;
-	}
 	if (is_valid)
-		return FEED_RECORD;
-	return may_be_ls(input) ? refuse_with_advice(input, problem, "to load each line whole, as ls prints it, use --format ls")
-				: refuse(input, problem);
+		return refuse_ambiguous(input, record) ? FEED_BAD : FEED_RECORD;
+	return may_be_ls(input) && !input->has_keys
+		? refuse_with_advice(input, problem, "to load each line whole, as ls prints it, use --format ls")
+		: refuse(input, problem);
 }
 
 /* Returns whether a first row that fits the types could still be a header. */
@@ -526,40 +521,22 @@ static bool has_only_texts(const struct collection_input *input)
 	return true;
 }
 
-static bool has_key_member(struct bytes line)
-{
-	struct document_fault fault;
-	struct buffer object = {0};
-	struct entry_members members = {0};
-
-	if (document_read_envelope(line, &object, &fault))
-		values_members_find(buffer_bytes(&object), &members);
-	buffer_fini(&object);
-	return members.value[MEMBER_PART + PART_KEY].size + members.value[MEMBER_PART_B64 + PART_KEY].size > 0;
-}
-
-/* Returns whether `ls`, `dump` or `keys -j` of the store could have printed a line of keys as an entry. */
-static bool may_be_entry(const struct collection_input *input, struct bytes line)
+/* Returns false after an error message. */
+static bool check_line(const struct collection_input *input, struct bytes line)
 {
 	struct collection_shape store = input->shape;
-	struct buffer part[PARTS] = {{0}};
-	struct entry_object object = {0};
-	char problem[VALUES_PROBLEM_SIZE];
 
 	store.kind = input->kind;
-	if (collection_has(store.kind, PART_VALUE) && text_has(line, '\t'))
-		return true;
-	if (!text_starts_with(line, "{"))
-		return false;
-	if (is_text(input, PART_KEY) && has_key_member(line))
-		return true;
-	bool is_entry = values_read_object(&store, line, part, &object, problem) == OK &&
-		(object.text.size == 0 || values_members_check(store.kind, &object.members, problem));
+	enum line_flaw flaw = entry_line_check(&store, input->has_keys ? LINE_OF_KEY : LINE_OF_ENTRY, line);
 
-	for (unsigned i = 0; i < PARTS; i++)
-		buffer_fini(&part[i]);
-	buffer_fini(&object.text);
-	return is_entry;
+	if (flaw == LINE_HAS_NUL)
+		(void)refuse_with_advice(input, "it has a NUL byte",
+			input->has_keys ? "if NUL ends each key, add -0"
+					: "load reads the output of dump, but not that of -0; UTF-16 needs a byte-order mark");
+	if (flaw == LINE_IS_ENTRY)
+		(void)refuse_with_advice(input, "it has the form of a whole entry",
+			"list only the keys, with 'ls -o key' and no -j; for a key of this form, use -0 in both commands");
+	return flaw == LINE_IS_CLEAR;
 }
 
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
@@ -570,9 +547,6 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 						   : read_columns(input, record, part, problem);
 
 	input->has_rows = true;
-	if (input->has_keys && may_be_entry(input, record))
-		return refuse_with_advice(input, "it has the form of a whole entry",
-			"list only the keys, with 'ls -o key' and no -j; for a key of this form, use -0 in both commands");
 	if (error == ERROR_BAD_TEXT && may_be_header)
 		return refuse_with_advice(input, problem, "if the line is a header, use --header");
 	if (error == ERROR_MALFORMED && input->format.kind == INPUT_DETECT && input->form == FORM_COLUMNS &&
@@ -797,6 +771,8 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 
 static enum row_step prepare_row(struct collection_input *input, struct bytes record)
 {
+	if (!check_line(input, record))
+		return ROW_BAD;
 	enum row_step step = input->format.kind == INPUT_LS ? ROW_TAKE : join_lines(input, record);
 
 	return step == ROW_TAKE ? sort_row(input, record) : step;

@@ -133,7 +133,7 @@ enum error values_read_object(const struct collection_shape *shape, struct bytes
 			fault.what ? fault.what : "");
 		return ERROR_MALFORMED;
 	}
-	values_members_find(buffer_bytes(&object->text), &object->members);
+	entry_members_find(buffer_bytes(&object->text), &object->members);
 	for (unsigned i = 0; i < PARTS && status == OK; i++) {
 		buffer_clear(&part[i]);
 		if (collection_has(shape->kind, (enum part)i))

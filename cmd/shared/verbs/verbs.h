@@ -129,7 +129,6 @@ const struct verb *verb_list(enum collection_kind kind, size_t n);
 
 #define VERB_OPERANDS_MAX 3
 #define VERB_NO_NEW_KEYS "add cannot generate keys of type bool; use push"
-#define VERB_SPLIT_ENTRY "an entry contains a line break, so the list is incomplete; print it with -0 or -j"
 
 struct verb_call {
 	/* Filled in by the caller; borrowed. */
@@ -197,8 +196,8 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output);
 /* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
-/* Returns whether verb_show_entry would print only one column, on more than one line. Such a listing must fail. */
-bool verb_splits_entry(const struct verb_call *call, const struct bytes part[PARTS]);
+/* Returns the message if a list in this form cannot print the entry exactly, or NULL. */
+const char *verb_why_unlisted(const struct verb_call *call, const struct bytes part[PARTS]);
 /* Appends a key as `add` prints it. Only call->shape and call->options are used. */
 void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buffer *output);
 /* Appends a number as `len` prints it. Only call->options is used. */

@@ -13,6 +13,7 @@
 #include "cmd/shared/verbs/collection_value.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
+#include "stores/entries/entry_line.h"
 
 #define MASK(part) (1u << (part))
 
@@ -149,24 +150,31 @@ static unsigned stored_mask(enum collection_kind kind)
 	return mask;
 }
 
-/* A list with one column has no escapes, so `load`, `add -` and `del -` would read such an entry as several. */
-static bool splits_entry(const struct verb_call *call, unsigned mask, const struct bytes part[PARTS])
+/* A list with one column, or with -0, has no escapes, so `load`, `add -` and `del -` would misread some entries. */
+static const char *why_unlisted(const struct verb_call *call, unsigned mask, const struct bytes part[PARTS])
 {
+	static const char *const reasons[] = {
+		[LINE_HAS_NUL] = "an entry contains a NUL, so the list is incomplete; print it with -j",
+		[LINE_HAS_BREAK] = "an entry contains a line break, so the list is incomplete; print it with -0 or -j",
+		[LINE_IS_ENTRY] = "an entry looks like a line of dump, so the list is incomplete; print it with -0 or -j"};
 	struct columns columns = shown_columns(call, mask);
-	size_t only = columns.one[0];
+	enum verb_form form = call->options->form;
+	enum line_flaw flaw = LINE_IS_CLEAR;
 
-	if (call->options->form != VERB_TEXT || columns.count != 1 || only >= PARTS || (mask & MASK(only)) == 0)
-		return false;
-	enum type type = call->shape->type[only];
-	struct bytes text = part[only];
+	if (form != VERB_NUL && (form != VERB_TEXT || columns.count != 1))
+		return NULL;
+	for (size_t i = 0; i < columns.count && flaw == LINE_IS_CLEAR; i++) {
+		size_t column = columns.one[i];
 
-	return (type == TYPE_BYTES || type == TYPE_STR) && text.size > 0 &&
-		(memchr(text.data, '\n', text.size) != NULL || text.data[text.size - 1] == '\r');
+		if (column < PARTS && (mask & MASK(column)) != 0)
+			flaw = entry_line_check_listed(call->shape->type[column], part[column], form == VERB_NUL ? '\0' : '\n');
+	}
+	return reasons[flaw];
 }
 
-bool verb_splits_entry(const struct verb_call *call, const struct bytes part[PARTS])
+const char *verb_why_unlisted(const struct verb_call *call, const struct bytes part[PARTS])
 {
-	return splits_entry(call, stored_mask(call->shape->kind), part);
+	return why_unlisted(call, stored_mask(call->shape->kind), part);
 }
 
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output)
@@ -234,10 +242,11 @@ static void show_listed(void *self, uint64_t index, const struct bytes part[PART
 {
 	const struct page_printer *printer = self;
 	struct shown shown = {.mask = printer->mask, .index = index, .revision = printer->call->pages.revision};
+	const char *refusal = why_unlisted(printer->call, printer->mask, part);
 
 	memcpy(shown.part, part, sizeof shown.part);
-	if (splits_entry(printer->call, printer->mask, part))
-		snprintf(printer->call->problem, sizeof printer->call->problem, VERB_SPLIT_ENTRY);
+	if (refusal)
+		snprintf(printer->call->problem, sizeof printer->call->problem, "%s", refusal);
 	else
 		show(printer->call, &shown, printer->out);
 }

@@ -122,7 +122,7 @@ same() {
 	refused '{"key":"a"}\n' '*it has no member "value": line 1*'
 	refused '[{"key":"a","value":1},\n{"key":"b","value":-1}]' "*the value -1 is not of type u64: line 2*"
 	refused '[{"key":"a","value":1},]' "*line 1: there is an extra comma in the JSON array"
-	refused 'a\0\t\0\x31\0\n\0' "*is not of type u64*: line 1*"
+	refused 'a\0\t\0\x31\0\n\0' "*it has a NUL byte*byte-order mark*: line 1*"
 	refused '\xff\xfea\0\0\0' "*line 1: the text contains a NUL character*"
 	printf '17x\r\n' >value
 	run -64 mosaik-map put m alice - <value
@@ -141,11 +141,14 @@ same() {
 	[ "$(mosaik-vec len v)" = 4 ]
 }
 
-@test "keys on stdin: from Windows, with blank lines, as a JSON array" {
+@test "keys on stdin: from Windows, with blank lines, but not as a JSON array" {
 	replicas set s a -- -T str
 	printf '\xef\xbb\xbfa\r\nb c\r\n\r\n' | mosaik-set add s -
-	mosaik-set add s - <<<'["d", "[e]"]'
-	printf '[\n  "f"\n]\n' | mosaik-set add s -
+	for array in '["d", "[e]"]' $'[\n  "f"\n]'; do
+		run -65 mosaik-set add s - <<<"$array"
+		[[ $output == *'two ways'*"jq -r '.[]'"* ]]
+		jq -r '.[]' <<<"$array" | mosaik-set add s -
+	done
 	printf '["g"]\n[h]\n' | mosaik-set add s -
 	[ "$(mosaik-set ls s)" = $'["g"]\n[e]\n[h]\na\nb c\nd\nf' ]
 	printf '["i","j",]\n' | mosaik-set add s - 2>said

@@ -119,6 +119,29 @@ round_trips() {
 	round_trips set s '["a","b"]'
 }
 
+@test "ls fails at a value that load would take for a line of dump" {
+	replicas vec v a -- -T json
+	round_trips vec v '{"mosaik":null,"value":21}'
+	mosaik-vec push v '{"value":21,"mosaik":{}}'
+	run -65 mosaik-vec ls v
+	[[ $output = *'looks like a line of dump'* ]]
+}
+
+@test "lines and lists with NUL are not taken for each other" {
+	replicas set s a
+	replicas pqueue q b
+	for words in 'set load s' 'set load s --format ls' 'set add s -' 'set rm s -' 'pqueue add q 1 -' 'pqueue rm q -'; do
+		read -ra command <<<"$words"
+		run -65 mosaik "${command[@]}" < <(printf 'a\0b\0')
+		[[ $output = *'has a NUL byte'* ]]
+		[[ $words != *- ]] || run -65 mosaik "${command[@]}" -0 <<<$'a\nb'
+	done
+	[ "$(mosaik-set len s) $(mosaik-pqueue len q)" = '0 0' ]
+	mosaik-set load s --format dump <<<'{"key":"a\u0000b"}'
+	run -65 mosaik-set ls s -0
+	[[ $output = *'contains a NUL'* ]]
+}
+
 @test "del - refuses the entries of a listing or a dump, and takes such keys with -0" {
 	replicas map m a
 	mosaik-map put m a 1

@@ -220,7 +220,8 @@ static void note_data_error(struct consume *consume, const char *why)
 static void on_gap(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	/* The producer does not know how many of its deleted records are that new. */
-	if (consume->settings.from.kind == ORIGIN_AGE && consume->records == 0 && (!consume->worker.is_on || fact->count == 1)) {
+	if (consume->settings.from.kind == ORIGIN_AGE && consume->records == 0 &&
+		(!consume->worker.is_on || fact->count == 1)) {
 		warn("the records of producer %s before offset %llu were deleted; '--from begin' accepts that", peer,
 			(unsigned long long)(fact->sequence + fact->count));
 		note_data_error(consume, "records since the time of --from may have been deleted");

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/stream_offset.h"

@@ -72,11 +72,11 @@ spool() {
 		selects 0 --where "v~$value"
 	done
 	run -64 mosaik-consume --where 'n<>2' s
+	[[ $output == *'write !='* ]]
 	for condition in 'n>5k' 'n>1,000' 'n>5 ' 'n>' 'n=' 'n<null'; do
 		run -64 mosaik-consume --as g --where "$condition" s
 		run -64 mosaik-stream create-group s g --where "$condition"
 	done
-	[[ $output == *'write !='* ]]
 }
 
 @test "a day that does not exist, a short year and an age without a unit are usage errors, and delete nothing" {

@@ -771,11 +771,11 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 
 static enum row_step prepare_row(struct collection_input *input, struct bytes record)
 {
-	if (!check_line(input, record))
-		return ROW_BAD;
 	enum row_step step = input->format.kind == INPUT_LS ? ROW_TAKE : join_lines(input, record);
 
-	return step == ROW_TAKE ? sort_row(input, record) : step;
+	if (step != ROW_TAKE)
+		return step;
+	return check_line(input, record) ? sort_row(input, record) : ROW_BAD;
 }
 
 /* With NUL between them, keys are taken byte for byte. */

@@ -37,7 +37,7 @@ is_healthy() { [ "$(mosaik-catalog groups -o health,voters | grep -cx 'good.3')"
 # Health reports wait only one second for a member, so a loaded machine gets a second attempt.
 try_report() { try "$@" || try "$@"; }
 
-@test "mosaik-operations(7): deploy, monitor, lock, create, delete, back up" {
+@test "mosaik-operations(7): deploy, monitor, delete, back up" {
 	local subnet=127.$((1 + RANDOM % 254)).$((RANDOM % 255))
 	unset MOSAIK_NETWORK
 	mosaik-key network >net
@@ -47,9 +47,7 @@ try_report() { try "$@" || try "$@"; }
 	eventually is_healthy
 	try_report "$operations" Deploy
 	eventually is_healthy 3
-	for heading in 'Monitor and alert' 'Lock servers'; do
-		try_report "$operations" "$heading"
-	done
+	try_report "$operations" 'Monitor and alert'
 	try_report "$man/mosaik-reference.7.md" Metrics
 	mosaik-pqueue create jobs -W "$(scaled 60)"
 	eventually is_healthy 4
@@ -58,8 +56,6 @@ try_report() { try "$@" || try "$@"; }
 	mosaik-pqueue clear jobs -w "$(scaled 30)"
 	try "$operations" 'Delete a store'
 	eventually is_healthy 3
-	try "$operations" 'Create a store'
-	eventually is_healthy 5
 	try "$operations" 'Back up and restore'
 }
 

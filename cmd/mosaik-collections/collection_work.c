@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/mosaik-collections/job_command.h"
@@ -23,7 +24,9 @@ struct work {
 	struct remote *remote;
 	struct job_claim claim;
 	struct slot_command command;
-	struct command_slot *runner;    /* one for each slot; a batch uses that of its first one */
+	struct command_slot *runner;    /* one for each command that may run at once */
+	struct job_slot **job;          /* of each runner, from RUNNING to SWEEPING; the first of a batch; NULL: it is free */
+	size_t runners;
 	msec drain_at;                  /* -W, by the remote's clock */
 	int signal;       /* received, and not yet handled */
 	int first_signal;               /* 0: none yet */
@@ -80,12 +83,11 @@ static void on_reader_gone(void *self)
 
 /* ---- commands ---- */
 
-static void log_failure(struct work *work, const struct job_slot *slot, enum job_exit how)
+static void log_failure(struct work *work, const struct command_slot *runner, const struct job_slot *slot, enum job_exit how)
 {
 	const struct retry_decision next = job_decide(slot);
 	const bool has_seconds = next.delay % 1000 == 0;
-	const char *cause = how == JOB_EXIT_TIMEOUT ? "exceeded --job-timeout"
-						    : command_slot_cause(&work->runner[slot - work->claim.pool.slot]);
+	const char *cause = how == JOB_EXIT_TIMEOUT ? "exceeded --job-timeout" : command_slot_cause(runner);
 	char status[32], event[512];
 
 	snprintf(status, sizeof status, "exit status %d", slot->failure.status);
@@ -107,14 +109,14 @@ static bool has_lost_job(const struct job_slot *slot)
 	return slot != NULL;
 }
 
-static void on_exit_of(struct work *work, struct job_slot *slot, struct guardian_end *end)
+static void on_exit_of(struct work *work, const struct command_slot *runner, struct job_slot *slot, struct guardian_end *end)
 {
 	if (slot->part[PART_VALUE].size > 0) /* an empty job does not show whether the command reads */
 		record_argument_check_read(work->invocation->command, end);
 	if (work->claim.pool.options.batch.size > 0)
 		record_argument_check_batch(work->invocation->command, end);
 	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
-	struct work_failure failure = command_slot_failure(&work->runner[slot - work->claim.pool.slot], end->status);
+	struct work_failure failure = command_slot_failure(runner, end->status);
 	bool was_slowed = breaker_is_open(&work->claim.pool.breaker);
 
 	if (how != JOB_EXIT_TIMEOUT && end->status != 0 && end->lease_was_over)
@@ -131,23 +133,25 @@ static void on_exit_of(struct work *work, struct job_slot *slot, struct guardian
 		log_run(work, slot, "failed after the reader of the output had exited; the attempt does not count");
 		stop_without_reader(work);
 	} else if (how != JOB_EXIT_SUCCESS && slot->verdict == JOB_FAILED) {
-		log_failure(work, slot, how);
+		log_failure(work, runner, slot, how);
 	}
 	if (!was_slowed && breaker_is_open(&work->claim.pool.breaker))
 		warn("%d jobs have failed in a row; this worker slows down and leaves jobs to others until one succeeds",
 			BREAKER_JOBS);
 }
 
-static void supervise(struct work *work, struct job_slot *slot)
+static void supervise(struct work *work, size_t number)
 {
-	struct command_slot *runner = &work->runner[slot - work->claim.pool.slot];
+	struct command_slot *runner = &work->runner[number];
+	struct job_slot *slot = work->job[number];
 	struct guardian_end end;
 	bool is_done;
 
-	if (slot->state == JOB_RUNNING && !slot->is_follower &&
-		command_slot_turn(runner, job_pool_stop_at(&work->claim.pool, slot), &end)) {
+	if (slot == NULL)
+		return;
+	if (slot->state == JOB_RUNNING && command_slot_turn(runner, job_pool_stop_at(&work->claim.pool, slot), &end)) {
 		command_slot_renew(runner, MSEC_NEVER);
-		on_exit_of(work, slot, &end);
+		on_exit_of(work, runner, slot, &end);
 	}
 	if (!job_batch_is_sweeping(slot, &is_done) || !command_slot_sweep(runner, is_done))
 		return;
@@ -158,6 +162,7 @@ static void supervise(struct work *work, struct job_slot *slot)
 			log_job(work, job, UNANSWERED);
 	}
 	job_pool_on_swept(slot);
+	work->job[number] = NULL;
 }
 
 /* ---- requests ---- */
@@ -278,11 +283,17 @@ static void step(struct work *work)
 {
 	struct job_pool *pool = &work->claim.pool;
 
-	for (size_t i = 0; i < pool->options.slots; i++)
-		supervise(work, &pool->slot[i]);
+	for (size_t i = 0; i < work->runners; i++)
+		supervise(work, i);
 	for (struct job_slot *slot; (slot = job_pool_start_next(pool, guardian_clock())) != NULL;) {
-		job_command_work(&work->runner[slot - pool->slot], pool, slot, work->invocation->settings->worker.framing);
-		supervise(work, slot);
+		size_t number = 0;
+
+		while (number < work->runners && work->job[number] != NULL)
+			number++;
+		ASSERT(number < work->runners);
+		work->job[number] = slot;
+		job_command_work(&work->runner[number], pool, slot, work->invocation->settings->worker.framing);
+		supervise(work, number);
 	}
 	job_claim_send(&work->claim);
 }
@@ -292,7 +303,7 @@ static bool await_event(struct work *work)
 {
 	msec until = msec_min(job_pool_deadline(&work->claim.pool), work->abort_at);
 
-	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
+	for (size_t i = 0; i < work->runners; i++)
 		until = msec_min(until, command_slot_deadline(&work->runner[i]));
 	if (work->claim.pool.unused_at > guardian_clock())
 		until = msec_min(until, work->claim.pool.unused_at); /* for check_outage */
@@ -306,10 +317,11 @@ static bool await_event(struct work *work)
 /* Ends the commands that are left, and returns the exit status. */
 static int finish(struct work *work)
 {
-	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
+	for (size_t i = 0; i < work->runners; i++)
 		command_slot_stop(&work->runner[i]);
-	for (size_t i = 0; i < work->claim.pool.options.slots; i++) {
+	for (size_t i = 0; i < work->runners; i++)
 		command_slot_fini(&work->runner[i]);
+	for (size_t i = 0; i < work->claim.pool.options.slots; i++) {
 		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
 			continue;
 		log_job(work, &work->claim.pool.slot[i], UNANSWERED);
@@ -329,8 +341,11 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 {
 	const struct collection_settings *settings = work->invocation->settings;
 	const struct command_style *style = &settings->worker.style;
+	const size_t runners = settings->parallel > 0 ? settings->parallel : 1, spare = style->batch.size > 0 ? 0 : runners;
 	struct job_pool_options options = {.shape = *shape,
-		.slots = (settings->parallel > 0 ? settings->parallel : 1) * command_style_records(style),
+		.slots = runners * command_style_records(style) + spare,
+		.spare = spare,
+		.exchanges = true,
 		.batch = style->batch,
 		.rejects = style->reject_on != NULL || style->batch.size > 0,
 		.jobs_max = settings->count,
@@ -341,10 +356,12 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	int status;
 
 	job_claim_init_pool(&work->claim, work->remote, options);
-	work->runner = memory_new(options.slots * sizeof *work->runner);
+	work->runners = runners;
+	work->runner = memory_new(runners * sizeof *work->runner);
+	work->job = memory_new(runners * sizeof(struct job_slot *));
 	work->command = (struct slot_command){remote_runtime(work->remote), work->invocation->command, style,
 		LEASE_CLIENT_GRACE};
-	for (size_t i = 0; i < options.slots; i++)
+	for (size_t i = 0; i < runners; i++)
 		command_slot_init(&work->runner[i], &work->command);
 	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
@@ -357,6 +374,7 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	reader_watch_close(reader);
 	status = finish(work);
 	memory_free(work->runner);
+	memory_free((void *)work->job);
 	job_claim_fini(&work->claim);
 	return status;
 }

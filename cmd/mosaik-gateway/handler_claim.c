@@ -121,7 +121,7 @@ static void send_request(struct task *task, struct job_pool *pool)
 
 static void request_job(struct task *task, struct claim_task *claim)
 {
-	bool is_due = claim->pool.may_have_jobs || task_now(task) >= job_pool_deadline(&claim->pool);
+	bool is_due = task_now(task) >= job_pool_deadline(&claim->pool);
 
 	if (is_due && claim->quorum != QUORUM_SEEN && api_request_waits(&task->request)) {
 		claim->quorum = QUORUM_CHECKING;
@@ -200,11 +200,13 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 static void on_fact(struct task *task, const struct client_fact *fact)
 {
 	struct claim_task *claim = task->state;
+	bool had_jobs = ready_jobs_may_exist(&claim->pool.ready);
 
-	if (claim->pool.may_have_jobs || (fact->kind != CLIENT_EVENT && fact->kind != CLIENT_UP))
+	if (fact->kind != CLIENT_EVENT && fact->kind != CLIENT_UP)
 		return;
 	job_pool_on_change(&claim->pool, fact->kind == CLIENT_EVENT ? fact->bytes : bytes_of(NULL, 0));
-	task_wake_at(task, 0);
+	if (!had_jobs && ready_jobs_may_exist(&claim->pool.ready))
+		task_wake_at(task, 0);
 }
 
 static void fini(struct task *task)

@@ -22,6 +22,7 @@
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/pqueue_wire.h"
+#include "stores/collections/pqueue_workers.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/staging.h"
 #include "tests/sim/job_pool_world.h"
@@ -52,12 +53,14 @@ enum counter {
 	HASTENED,
 	RESTORES,
 	BATCHED,
+	EXCHANGED,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
 	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes", "suspects",
-	"backoffs", "rejections", "pauses", "edits", "ended backoffs", "restores", "jobs in batches"};
+	"backoffs", "rejections", "pauses", "edits", "ended backoffs", "restores", "jobs in batches",
+	"further jobs of exchanges"};
 
 static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 
@@ -454,6 +457,18 @@ static void commit_failure(struct pool_world *world, const struct pool_intent *i
 	world->count[job->has_failed ? REJECTIONS : BACKOFFS] += !job->has_failed || intent->failure.is_rejected;
 }
 
+static void check_exchange(struct pool_world *world, const struct pool_intent *intent, struct bytes claims)
+{
+	struct result claim;
+
+	for (uint64_t token, count = 0; pqueue_exchanged_next(&claims, &token, &claim); count++) {
+		check_claim(world, intent, &claim);
+		require(world, (claim.count & WORKER_SUSPECT) == 0 || (count == 0 && claims.size == 0),
+			"a suspect was claimed with other jobs");
+		world->count[EXCHANGED] += count > 0;
+	}
+}
+
 /* The message has its result. */
 static void update_model(struct pool_world *world, const struct pool_message *request)
 {
@@ -463,6 +478,8 @@ static void update_model(struct pool_world *world, const struct pool_message *re
 		return;
 	if (request->intent.kind == INTENT_CLAIM)
 		check_claim(world, &request->intent, &result);
+	else if (request->intent.kind == INTENT_EXCHANGE)
+		check_exchange(world, &request->intent, result.value[1]);
 	else if (request->intent.kind == INTENT_FAILURE)
 		commit_failure(world, &request->intent);
 }
@@ -671,20 +688,23 @@ static void start_worker(struct pool_world *world, struct pool_worker *worker)
 {
 	struct job_pool_options options = {.shape = shape, .jobs_max = rng_below(&world->rng, 3) == 0};
 
-	options.slots = options.jobs_max == 1 ? 1 : 1 + rng_below(&world->rng, SLOTS_MAX);
+	options.slots = options.jobs_max == 1 ? 1 : 1 + rng_below(&world->rng, PARALLEL_MAX);
 	options.timeout = (msec)rng_below(&world->rng, 3) * 6000;
 	options.take.tries_max = has_fault(world, 5) ? PQUEUE_UNLIMITED : (uint32_t)rng_below(&world->rng, 3);
 	if (options.jobs_max == 0 && rng_below(&world->rng, 2) == 0) {
-		options.batch = (struct batch_options){.size = 2 + rng_below(&world->rng, SLOTS_MAX - 1),
+		options.batch = (struct batch_options){.size = 2 + rng_below(&world->rng, PARALLEL_MAX - 1),
 			.wait = (msec)rng_below(&world->rng, 3) * 2000};
-		options.slots = SLOTS_MAX / options.batch.size * options.batch.size;
+		options.slots = PARALLEL_MAX / options.batch.size * options.batch.size;
 	}
 	if (world->phase == PHASE_BROKEN_WORKER)
 		options = (struct job_pool_options){.shape = shape,
-			.slots = is_broken(world, worker) ? SLOTS_MAX : 1,
+			.slots = is_broken(world, worker) ? PARALLEL_MAX : 1,
 			.take.tries_max = 3};
 	else if (world->phase != PHASE_FAULTS)
 		options.take.tries_max = is_upgraded(world) ? 0 : 2;   /* see run_phase */
+	options.exchanges = options.jobs_max == 0;
+	options.spare = options.exchanges && options.batch.size == 0 ? options.slots : 0;
+	options.slots += options.spare;
 	bytes_put_be64(options.take.holder.byte + 8, rng_next(&world->rng));
 	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
 	job_pool_init(&worker->pool, &options);
@@ -703,7 +723,8 @@ static void end_worker(struct pool_world *world, struct pool_worker *worker, enu
 static struct pool_intent intent_of(const struct job_pool *pool, const struct job_slot *slot)
 {
 	if (slot->state == JOB_CLAIMING)
-		return (struct pool_intent){.kind = INTENT_CLAIM, .limit = pool->options.take.tries_max};
+		return (struct pool_intent){.kind = slot->form == JOB_SENT_IN_EXCHANGE ? INTENT_EXCHANGE : INTENT_CLAIM,
+			.limit = pool->options.take.tries_max};
 	if (slot->state != JOB_RETURNING || slot->verdict != JOB_FAILED)
 		return (struct pool_intent){.kind = INTENT_OTHER};
 	return (struct pool_intent){INTENT_FAILURE, slot->attempts_max, slot->part[PART_KEY].data[0], slot->attempt,
@@ -750,6 +771,11 @@ static void run_worker(struct pool_world *world, struct pool_worker *worker)
 		start_batch(world, worker, first);
 	for (size_t n = 0; n < pool->options.slots; n++)
 		send_request(world, worker, &pool->slot[n]);
+	for (size_t n = 0, held = 0; n < pool->options.slots; n++) {
+		held += pool->slot[n].state >= JOB_CLAIMING && pool->slot[n].state <= JOB_RUNNING;
+		require(world, held <= pool->options.slots - pool->options.spare,
+			"a worker claims more jobs than it can start");
+	}
 	if (job_pool_is_over(pool, world->now))
 		end_worker(world, worker, EXITS);
 }

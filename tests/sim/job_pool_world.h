@@ -9,7 +9,8 @@
 #include "stores/jobs/job_pool.h"
 
 #define WORKERS_MAX 4
-#define SLOTS_MAX 4
+#define PARALLEL_MAX 4
+#define SLOTS_MAX 8
 #define JOBS 8
 #define MESSAGES_MAX 1024
 
@@ -48,7 +49,7 @@ enum pool_message_kind { POOL_COMMAND, POOL_QUERY, POOL_ANSWER, POOL_CHANGE };
 
 /* What a request means for the model. */
 struct pool_intent {
-	enum { INTENT_OTHER, INTENT_CLAIM, INTENT_FAILURE } kind;
+	enum { INTENT_OTHER, INTENT_CLAIM, INTENT_EXCHANGE, INTENT_FAILURE } kind;
 	uint32_t limit;   /* of a claim: the worker's own; of a failure: the one in force */
 	uint8_t job;
 	uint64_t attempt;

@@ -315,7 +315,7 @@ static uint64_t needs(const void *self, struct bytes command)
 		return 0;
 	if (revision_command(op) != NULL)
 		return SKILL_GATE;
-	if (op >= JOB_GOVERNED && op <= JOB_SETTLE)
+	if ((op >= JOB_GOVERNED && op <= JOB_SETTLE) || op == JOB_EXCHANGE)
 		return SKILL_V0_8;
 	return (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
 }
@@ -325,14 +325,14 @@ static bool acquires_lease(struct bytes command)
 	struct cbor in;
 	uint64_t op = command_open(&in, command);
 
-	return op == HOLD_PUT || op == HOLD_JOIN || op == HOLD_TAKE || op == HOLD_CLAIM;
+	return op == HOLD_PUT || op == HOLD_JOIN || op == HOLD_TAKE || op == HOLD_CLAIM || op == JOB_EXCHANGE;
 }
 
 command_function *command_of(const struct kind *kind, uint64_t op)
 {
 	if (op < kind->command_count)
 		return kind->commands[op];
-	if (op >= REVISION_STAMP)
+	if (op >= REVISION_STAMP && op < JOB_EXCHANGE)
 		return kind == &map_kind ? revision_command(op) : NULL;
 	if (op >= JOB_STAMP)
 		return kind == &pqueue_kind ? pqueue_job_command(op) : NULL;

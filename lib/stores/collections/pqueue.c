@@ -520,6 +520,8 @@ command_function *pqueue_job_command(uint64_t op)
 		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses, pqueue_renews_for, control_governs,
 		pqueue_fails_with, pqueue_retries_now, control_pauses, control_resumes, pqueue_claims_more, pqueue_settles};
 
+	if (op == JOB_EXCHANGE)
+		return pqueue_exchanges;
 	return op >= JOB_STAMP && op <= JOB_SETTLE ? job_commands[op - JOB_STAMP] : NULL;
 }
 

@@ -35,7 +35,7 @@ bool pqueue_terms_read(const struct result *result, struct pqueue_terms *out)
 	return out->backoff > 0 && out->backoff <= RETRY_DELAY_MAX;
 }
 
-/* status + 1, is rejected, delay + 1, error; a 0 stands for no status and for the policy's delay. */
+/* status + 1 (0: none), is rejected, delay + 1 (0: the policy's delay), error */
 static void put_failure(struct buffer *out, const struct work_failure *failure, size_t other_bytes)
 {
 	struct bytes error = work_error_cut(failure->error);
@@ -134,6 +134,27 @@ void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct
 	cbor_put_uint(out, settlement);
 	cbor_put_bytes(out, leases);
 	put_failure(out, failure, leases.size);
+}
+
+void pqueue_exchange(struct buffer *out, struct bytes leases, const struct lease_take *take, uint64_t count)
+{
+	command_head(out, JOB_EXCHANGE, 6);
+	cbor_put_bytes(out, leases);
+	cbor_put_uint(out, count);
+	cbor_put_id(out, &take->holder);
+	cbor_put_bool(out, take->highest);
+	cbor_put_uint(out, take->tries_max);
+	cbor_put_bytes(out, take->host);
+}
+
+bool pqueue_exchanged_next(struct bytes *rest, uint64_t *token, struct result *out)
+{
+	struct bytes claim;
+
+	if (!sequence_next(rest, &claim))
+		return false;
+	*token = pqueue_take_token(&claim);
+	return result_decode(claim, out) == OK;
 }
 
 void pqueue_pause(struct buffer *out)

@@ -4,7 +4,8 @@
  * Workers send the same claim and the same plain failure to every version. After the upgrade, the member that accepts one wraps
  * it in pqueue_governed, which changes it like this:
  *
- *      a claim     A tries_max of 0 stands for the queue's attempts, and PQUEUE_UNLIMITED for none. The result has the terms.
+ *      a claim     A tries_max of 0 selects the queue's limit, and PQUEUE_UNLIMITED selects none. The result has the terms.
+ *                  During a pause, the count of NOTHING is that of the ready jobs.
  *      a failure   The queue ignores the worker's delay, and computes one. It is kept in `due`, as for a push with a delay.
  *
  * The pause, the errors and the count of finished jobs are in snapshots and in the hash, but not in backups. A restore keeps
@@ -16,6 +17,7 @@
 #include "core/base/id.h"
 #include "core/work/retry_policy.h"
 #include "stores/collections/collection.h"
+#include "stores/collections/lease.h"
 #include "stores/collections/result.h"
 
 #define PQUEUE_UNLIMITED UINT32_MAX /* as lease_take.tries_max */
@@ -74,6 +76,19 @@ void pqueue_lease_put(struct buffer *leases, struct bytes key, const struct id *
  */
 void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct bytes leases,
 	const struct work_failure *failure);
+
+/*
+ * The cycle of a worker in one command: lease_end for each lease (pqueue_lease_put) and then, if all of them held, up to
+ * `count` times lease_claim. Both numbers are at most BATCH_HELD_MAX. Each claim advances the holder (pqueue_advance_holder).
+ * The claims stop when the result is full. A suspect, or a job that is left out of the result, is only claimed alone.
+ * An attempt counts as started at once, except a job's last one, which needs a renewal.
+ *
+ * DONE, or NOTHING during a pause. count: the ready jobs that are left. The first value has the enum outcome of each
+ * lease_end as a byte, and the second is for pqueue_exchanged_next.
+ */
+void pqueue_exchange(struct buffer *out, struct bytes leases, const struct lease_take *take, uint64_t count);
+/* Reads the fencing token and the result of the next claim. false: at the end, or the rest is malformed. */
+bool pqueue_exchanged_next(struct bytes *rest, uint64_t *token, struct result *out);
 
 /* ---- the pause ---- */
 

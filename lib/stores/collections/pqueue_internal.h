@@ -14,7 +14,7 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 query_function pqueue_query_failures, pqueue_query_errors;
 command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
 command_function pqueue_applies_gated, pqueue_dismisses, pqueue_renews_for, pqueue_fails_with, pqueue_retries_now;
-command_function pqueue_claims_more, pqueue_settles;
+command_function pqueue_claims_more, pqueue_settles, pqueue_exchanges;
 bool pqueue_awaits_retry(const struct collection *self, struct bytes key);             /* after a failed attempt */
 bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes command);
 

@@ -17,8 +17,10 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_internal.h"
 
+#include "core/base/minmax.h"
 #include "core/work/batch_rule.h"
 #include "stores/collections/pqueue_control.h"
+#include "stores/collections/pqueue_workers.h"
 #include "stores/collections/sequence.h"
 
 #define LISTED_MAX (COLLECTION_ANSWER_MAX - 24u)     /* bytes of listed jobs that fit an answer */
@@ -74,35 +76,57 @@ static void grant(struct call *call, const struct parts *parts, const struct lea
 	call_changed(call, CHANGE_REMOVE, &key);
 }
 
-static void begin_lease(struct call *call, enum lease_form form)
+/* Reads a struct lease_take. tries_max is the limit in force. */
+static struct lease read_take(struct call *call, enum lease_form form, bool *highest)
 {
 	struct lease lease = {.state = LEASE_ACTIVE, .form = form, .span = LEASE_DURATION, .holder = cbor_id(&call->in)};
-	bool highest = cbor_bool(&call->in);
-	uint64_t tries_max = cbor_uint_up_to(&call->in, UINT32_MAX);
-	const struct tree_entry *entry;
-	struct result result;
-	struct parts parts;
-	bool last_key;
 
+	*highest = cbor_bool(&call->in);
+	lease.tries_max = (uint32_t)cbor_uint_up_to(&call->in, UINT32_MAX);
+	if (call->policy != NULL)
+		lease.tries_max = control_limit(call->policy, lease.tries_max);
 	lease.host = cbor_bytes(&call->in);
-	last_key = form == LEASE_CLAIMED && cbor_bool(&call->in);
 	if (lease.host.size > LEASE_HOST_MAX)
 		cbor_fail(&call->in);
+	return lease;
+}
+
+/* Sets lease->tries to the job's next attempt, and returns the result of claiming it. */
+static struct result offer(const struct call *call, const struct tree_entry *entry, struct lease *lease)
+{
+	struct bytes key = tree_entry_key(entry);
+
+	lease->tries = next_try(call->self, key);
+	struct result result = pqueue_found(entry, lease->tries | suspect_flag(call->self, key, &lease->holder));
+
+	result.revision = call->policy != NULL ? control_terms(call->policy, lease) : 0;
+	return result;
+}
+
+static void begin_lease(struct call *call, enum lease_form form)
+{
+	bool highest;
+	struct lease lease = read_take(call, form, &highest);
+	bool last_key = form == LEASE_CLAIMED && cbor_bool(&call->in);
+	const struct tree_entry *entry;
+
 	if (cbor_end(&call->in) != OK)
 		return;
 	entry = control_available(call->self) > 0 ? next_job(call->self, highest, last_key) : NULL;
 	if (call->is_gated && entry != NULL && tree_get(&call->self->holds, tree_entry_key(entry)) != NULL)
 		entry = next_new_job(call->self, highest);
 	workers_note(call->self, &lease.holder);
-	if (entry == NULL) {
-		call_outcome(call, control_available(call->self) > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, 0);
+	if (entry == NULL && control_available(call->self) > 0) {
+		call_outcome(call, OUTCOME_DONE, 0);
 		return;
 	}
-	parts = pqueue_parts(entry);
-	lease.tries = next_try(call->self, parts.part[PART_KEY]);
-	lease.tries_max = call->policy != NULL ? control_limit(call->policy, (uint32_t)tries_max) : (uint32_t)tries_max;
-	result = pqueue_found(entry, lease.tries | suspect_flag(call->self, parts.part[PART_KEY], &lease.holder));
-	result.revision = call->policy != NULL ? control_terms(call->policy, &lease) : 0;
+	if (entry == NULL) {
+		call_outcome(call, OUTCOME_NOTHING, tree_count(&call->self->order));
+		return;
+	}
+	const struct parts parts = pqueue_parts(entry);
+	const struct result result = offer(call, entry, &lease);
+
 	if (form != LEASE_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
 		call_outcome(call, OUTCOME_LARGE, 0);
 		return;
@@ -391,19 +415,28 @@ static bool settle(struct call *call, enum pqueue_settlement settlement, struct 
 	return holds;
 }
 
-void pqueue_settles(struct call *call)
+/* Reads the leases of pqueue_lease_put. */
+static struct bytes read_leases(struct cbor *in)
 {
-	enum pqueue_settlement settlement = (enum pqueue_settlement)cbor_uint_up_to(&call->in, PQUEUE_RELEASES);
-	struct bytes leases = cbor_bytes(&call->in), unchecked = leases, key;
-	const struct work_failure failure = control_read_failure(&call->in);
-	struct buffer held = {0};
-	uint64_t count = 0;
+	struct bytes leases = cbor_bytes(in), unchecked = leases, key;
 	struct id holder;
 
 	for (size_t i = 0; i < BATCH_HELD_MAX && control_next_lease(&unchecked, &key, &holder); i++)
 		continue;
 	if (unchecked.size > 0)
-		cbor_fail(&call->in);
+		cbor_fail(in);
+	return leases;
+}
+
+void pqueue_settles(struct call *call)
+{
+	enum pqueue_settlement settlement = (enum pqueue_settlement)cbor_uint_up_to(&call->in, PQUEUE_RELEASES);
+	struct bytes leases = read_leases(&call->in), key;
+	const struct work_failure failure = control_read_failure(&call->in);
+	struct buffer held = {0};
+	uint64_t count = 0;
+	struct id holder;
+
 	if (cbor_end(&call->in) != OK)
 		return;
 	control_begin(call->self);
@@ -415,6 +448,75 @@ void pqueue_settles(struct call *call)
 	}
 	call_found(call, count, buffer_bytes(&held));
 	buffer_fini(&held);
+}
+
+/* Appends the outcome of each. Returns whether all leases held. A revoked claim stays, as in `end`. */
+static bool end_each(struct call *call, struct bytes leases, struct buffer *outcomes)
+{
+	bool all_held = true;
+	struct lease lease;
+	struct id holder;
+
+	for (struct bytes key; control_next_lease(&leases, &key, &holder);) {
+		enum outcome outcome = OUTCOME_NOTHING;
+
+		if (hold_is_of(call->self, key, &holder, &lease))
+			outcome = lease.form == LEASE_REVOKED ? OUTCOME_MISMATCH : OUTCOME_DONE;
+		if (outcome == OUTCOME_DONE)
+			finish(call, key, &holder);
+		*buffer_extend(outcomes, 1) = (uint8_t)outcome;
+		all_held &= outcome == OUTCOME_DONE;
+	}
+	return all_held;
+}
+
+/* Appends the token and the result of each claim. */
+static void claim_each(struct call *call, struct lease lease, bool highest, uint64_t count, struct buffer *claims)
+{
+	struct buffer one = {0};
+
+	for (bool is_alone = false; count > 0 && !is_alone && control_available(call->self) > 0; count--) {
+		const struct tree_entry *entry = next_job(call->self, highest, false);
+		const struct parts parts = pqueue_parts(entry);
+		const struct result result = offer(call, entry, &lease);
+		size_t room = u64_less(STATE_RESULT_MAX - BATCH_HELD_MAX - CLAIMED_EXTRA, claims->size);
+
+		is_alone = (result.count & WORKER_SUSPECT) != 0 || !result_fits(&result, room);
+		if (is_alone && claims->size > 0)
+			break;
+		buffer_clear(&one);
+		cbor_put_uint(&one, pqueue_next_serial(call->self));
+		result_put(&one, &result, room);
+		sequence_put(claims, buffer_bytes(&one));
+		lease.renewals = !is_last_attempt(&lease);
+		grant(call, &parts, &lease);
+		pqueue_advance_holder(&lease.holder, 1);
+	}
+	buffer_fini(&one);
+}
+
+/* After a lease that did not hold, the worker must first return its job, which may be the next one in the order. */
+void pqueue_exchanges(struct call *call)
+{
+	struct bytes leases = read_leases(&call->in);
+	uint64_t count = cbor_uint_up_to(&call->in, BATCH_HELD_MAX);
+	bool highest;
+	const struct lease lease = read_take(call, LEASE_CLAIMED, &highest);
+	struct buffer outcomes = {0}, claims = {0};
+
+	if (cbor_end(&call->in) != OK)
+		return;
+	if (end_each(call, leases, &outcomes) && count > 0) {
+		workers_note(call->self, &lease.holder);
+		claim_each(call, lease, highest, count, &claims);
+	}
+	call_answer(call,
+		&(struct result){.outcome = call->self->mode == QUEUE_ON_HOLD ? OUTCOME_NOTHING : OUTCOME_DONE,
+			.count = tree_count(&call->self->order),
+			.value = {buffer_bytes(&outcomes), buffer_bytes(&claims)},
+			.values = 2});
+	buffer_fini(&outcomes);
+	buffer_fini(&claims);
 }
 
 static void release(struct call *call)

@@ -58,12 +58,12 @@ void pqueue_stamp(struct buffer *out, msec wall, struct bytes command)
 
 static bool grants_lease(uint64_t op)
 {
-	return op == HOLD_TAKE || op == HOLD_CLAIM;
+	return op == HOLD_TAKE || op == HOLD_CLAIM || op == JOB_EXCHANGE;
 }
 
 bool pqueue_needs_policy(uint64_t op)
 {
-	return op == JOB_FAIL_WITH || op == JOB_CLAIM_MORE || op == JOB_SETTLE;
+	return op == JOB_FAIL_WITH || op == JOB_CLAIM_MORE || op == JOB_SETTLE || op == JOB_EXCHANGE;
 }
 
 static bool takes_stamp(uint64_t op)

@@ -23,6 +23,11 @@ void pqueue_tag_holder(struct id *holder, enum worker_yield yield)
 	holder->byte[YIELD_AT] = (uint8_t)yield;
 }
 
+void pqueue_advance_holder(struct id *holder, uint64_t claims)
+{
+	bytes_put_be64(holder->byte, bytes_get_be64(holder->byte) + claims);
+}
+
 static bool is_tagged(const struct id *holder)
 {
 	return memcmp(holder->byte + TAG_AT, tag, sizeof tag) == 0;

@@ -19,5 +19,6 @@
 enum worker_yield { YIELD_NOTHING, YIELD_RETRIES, YIELD_ALL };
 
 void pqueue_tag_holder(struct id *holder, enum worker_yield yield);
+void pqueue_advance_holder(struct id *holder, uint64_t claims); /* adds to the number of the claim */
 
 #endif

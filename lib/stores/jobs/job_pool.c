@@ -1,29 +1,32 @@
 /*
  * job_pool.c - see job_pool.h.
  *
- * An empty claim is a log entry too. So the pool sends one claim at a time, and after an empty one it waits for a change.
- * For batches it sends a burst of claims, which doubles while they all find a job.
+ * An empty claim is a log entry too. So the pool has one request for jobs in flight, and after an empty one it waits for a change.
+ * For batches without exchanges it sends a burst of claims, which doubles while they all find a job.
  */
 #include "stores/jobs/job_pool_internal.h"
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
-#include "stores/collections/change.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_workers.h"
 
 #define START_PAUSE 1000   /* msec without a claim after a command could not be started */
 #define YIELD_PAUSE 500    /* the same after a claim has yielded */
+#define ACK_LINGER 5       /* msec that an acknowledgement may wait for the answer to an exchange, to join the next one */
 /* A replica drops a client that has 16 MiB of unread answers. These limits keep them at half of that. */
 #define CLAIMS_MAX 128
 #define FETCHES_MAX 8
 
+_Static_assert(READY_JOBS_BACKOFF_MAX < YIELD_PAUSE, "a healthy worker claims before a failing one");
+
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options)
 {
-	ASSERT(options->slots > 0);
-	*pool = (struct job_pool){.options = *options, .may_have_jobs = true};
-	pool->aborted_at = pool->batch_at = pool->give_up_at = pool->idle_at = pool->unused_at = MSEC_NEVER;
+	ASSERT(options->slots > options->spare);
+	*pool = (struct job_pool){.options = *options};
+	ready_jobs_assume(&pool->ready);
+	pool->aborted_at = pool->batch_at = pool->check_at = pool->give_up_at = pool->idle_at = pool->unused_at = MSEC_NEVER;
 	pool->slot = memory_new(options->slots * sizeof *pool->slot);
 }
 
@@ -47,10 +50,11 @@ size_t job_pool_count(const struct job_pool *pool, enum job_state first, enum jo
 }
 
 /* The answer to a request of the previous state is ignored. */
-static void enter(struct job_slot *slot, enum job_state state)
+void job_slot_enter(struct job_slot *slot, enum job_state state)
 {
 	slot->state = state;
 	slot->ticket = 0;
+	slot->form = JOB_SENT_ALONE;
 	slot->send_at = 0;
 	slot->was_repeated = false;
 }
@@ -58,7 +62,7 @@ static void enter(struct job_slot *slot, enum job_state state)
 static void conclude(struct job_slot *slot, enum job_verdict verdict, enum job_state state)
 {
 	slot->verdict = verdict;
-	enter(slot, state);
+	job_slot_enter(slot, state);
 }
 
 /* ---- requests ---- */
@@ -79,31 +83,32 @@ uint64_t job_pool_claims_left(const struct job_pool *pool)
 	return most > 0 ? u64_less(most, pool->started + job_pool_count(pool, JOB_WAITING, JOB_WAITING)) : UINT64_MAX;
 }
 
-/* Returns when a free slot may claim. At the end of the idle time, a claim confirms that the queue is empty. */
-static msec next_claim_at(const struct job_pool *pool)
+/* At the end of the idle time, a claim confirms that the queue is empty. */
+msec job_pool_next_claim_at(const struct job_pool *pool)
 {
+	bool may_have_jobs = ready_jobs_may_exist(&pool->ready);
 	size_t waiting = 0; /* bytes */
 
-	if (pool->phase != JOB_POOL_WORKING || (!pool->may_have_jobs && pool->idle_at == MSEC_NEVER))
+	if (pool->phase != JOB_POOL_WORKING || (!may_have_jobs && pool->idle_at == MSEC_NEVER))
 		return MSEC_NEVER;
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		if (blocks_claims(pool, &pool->slot[i]))
 			return MSEC_NEVER;
 		waiting += pool->slot[i].state == JOB_WAITING ? pool->slot[i].part[PART_VALUE].size : 0;
 	}
-	if (waiting >= BATCH_BYTES_MAX || job_pool_claims_left(pool) == 0)
+	if (waiting >= BATCH_BYTES_MAX || job_pool_claims_left(pool) == 0 || job_pool_room(pool) == 0)
 		return MSEC_NEVER;
-	return msec_max(pool->claim_at, pool->may_have_jobs ? breaker_resume_at(&pool->breaker, false) : pool->idle_at);
+	return msec_max(pool->claim_at, may_have_jobs ? breaker_resume_at(&pool->breaker, false) : pool->idle_at);
 }
 
 /* Returns how many claims are due now. */
 static size_t burst_of(const struct job_pool *pool, msec now)
 {
-	if (now < next_claim_at(pool))
+	if (now < job_pool_next_claim_at(pool))
 		return 0;
-	if (pool->window <= 1 || breaker_is_open(&pool->breaker))
+	if (pool->window <= 1 || breaker_is_open(&pool->breaker) || job_pool_exchanges(pool))
 		return 1;
-	return u64_min(u64_min(pool->window, job_pool_count(pool, JOB_FREE, JOB_FREE)), job_pool_claims_left(pool));
+	return u64_min(u64_min(pool->window, job_pool_room(pool)), job_pool_claims_left(pool));
 }
 
 static bool may_fetch(const struct job_pool *pool)
@@ -122,12 +127,19 @@ static enum worker_yield yield_of(const struct job_pool *pool, msec now)
 	return now < breaker_resume_at(&pool->breaker, true) ? YIELD_ALL : YIELD_RETRIES;
 }
 
+/* The queue cannot see idle workers, so a failing worker gives them a head start. */
+static msec pause_after_change(const struct job_pool *pool)
+{
+	struct id random = id_derive(&pool->options.take.holder, bytes_of(&pool->claims, sizeof pool->claims));
+
+	return breaker_is_open(&pool->breaker) ? YIELD_PAUSE : ready_jobs_backoff(&pool->ready, bytes_get_be64(random.byte));
+}
+
 static void start_timers(struct job_pool *pool, msec now)
 {
-	if (pool->was_empty && pool->may_have_jobs) {
+	if (pool->was_empty && ready_jobs_may_exist(&pool->ready)) {
 		pool->was_empty = false;
-		if (breaker_is_open(&pool->breaker))   /* the queue cannot see idle workers, so they get a head start */
-			pool->claim_at = msec_max(pool->claim_at, now + YIELD_PAUSE);
+		pool->claim_at = msec_max(pool->claim_at, now + pause_after_change(pool));
 	}
 	if (pool->options.idle == 0 || job_pool_count(pool, JOB_WAITING, JOB_RETURNING) > 0)
 		pool->idle_at = MSEC_NEVER;
@@ -137,19 +149,58 @@ static void start_timers(struct job_pool *pool, msec now)
 		pool->unused_at = msec_after(now, pool->options.idle);
 }
 
-static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
+struct lease_take job_pool_begin_claim(struct job_pool *pool, msec now, struct job_slot *slot)
 {
 	struct lease_take take = pool->options.take;
 
-	bytes_put_be64(take.holder.byte, bytes_get_be64(take.holder.byte) + ++pool->claims);
+	pqueue_advance_holder(&take.holder, ++pool->claims);
 	pqueue_tag_holder(&take.holder, yield_of(pool, now));
-	enter(slot, JOB_CLAIMING);
+	job_slot_enter(slot, JOB_CLAIMING);
 	slot->holder = take.holder;
 	slot->claim = pool->claims;
 	slot->version = 0;
 	lease_client_init(&slot->timing, true, now);
-	pool->may_have_jobs = false;
+	ready_jobs_on_claim(&pool->ready);
+	pool->was_empty = false;
+	return take;
+}
+
+/* A free slot that follows another free one has no other answer, which saves a pass over the slots. */
+static enum job_request request_jobs(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
+{
+	if (pool->burst == 0 && (slot == pool->slot || slot[-1].state != JOB_FREE))
+		pool->burst = burst_of(pool, now);
+	if (pool->burst == 0)
+		return JOB_REQUEST_NONE;
+	pool->burst--;
+	if (job_pool_exchanges(pool)) {
+		job_pool_put_exchange(pool, now, slot, out);
+		return JOB_REQUEST_COMMAND;
+	}
+	const struct lease_take take = job_pool_begin_claim(pool, now, slot);
+
 	lease_claim(out, &take, pool->options.last_key);
+	return JOB_REQUEST_COMMAND;
+}
+
+static enum job_request acknowledge(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
+{
+	if (!job_pool_joins_exchange(pool, slot))
+		lease_end(out, buffer_bytes(&slot->part[PART_KEY]), &slot->holder);
+	else if (now < job_pool_next_claim_at(pool))
+		job_pool_put_exchange(pool, now, NULL, out);
+	else
+		return JOB_REQUEST_NONE; /* a free slot sends it with its claim */
+	return JOB_REQUEST_COMMAND;
+}
+
+/* Returns when a waiting slot must ask whether the queue is paused. */
+static msec next_check_at(const struct job_pool *pool)
+{
+	for (size_t i = 0; pool->check_at != MSEC_NEVER && i < pool->options.slots; i++)
+		if (pool->slot[i].form == JOB_SENT_PAUSE_CHECK)
+			return MSEC_NEVER;
+	return pool->check_at;
 }
 
 static void put_return(const struct job_slot *slot, struct buffer *out)
@@ -176,14 +227,14 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 		conclude(slot, JOB_UNDONE, JOB_RETURNING);
 	if (slot->ticket != 0 || now < slot->send_at)
 		return JOB_REQUEST_NONE;
+	if (slot->state == JOB_WAITING && now >= next_check_at(pool)) {
+		slot->form = JOB_SENT_PAUSE_CHECK;
+		pqueue_get_pause(out);
+		return JOB_REQUEST_QUERY;
+	}
 	switch (slot->state) {
 	case JOB_FREE:
-		pool->burst = pool->burst > 0 ? pool->burst : burst_of(pool, now);
-		if (pool->burst == 0)
-			break;
-		pool->burst--;
-		begin_claim(pool, now, slot, out);
-		return JOB_REQUEST_COMMAND;
+		return request_jobs(pool, now, slot, out);
 	case JOB_FETCHING:
 		if (!may_fetch(pool))
 			break;
@@ -196,8 +247,7 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 		lease_renew(out, key, &slot->holder);
 		return JOB_REQUEST_COMMAND;
 	case JOB_ACKNOWLEDGING:
-		lease_end(out, key, &slot->holder);
-		return JOB_REQUEST_COMMAND;
+		return acknowledge(pool, now, slot, out);
 	case JOB_RETURNING:
 		put_return(slot, out);
 		return JOB_REQUEST_COMMAND;
@@ -208,12 +258,22 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 	return JOB_REQUEST_NONE;
 }
 
-static void on_no_effect(struct job_pool *pool, msec now, struct job_slot *slot)
+static void end_request(struct job_slot *slot)
 {
 	slot->ticket = 0;
+	slot->form = JOB_SENT_ALONE;
+}
+
+/* The queue may refuse an exchange only because of its claims, so single requests follow. */
+static void on_no_effect(struct job_pool *pool, msec now, struct job_slot *slot)
+{
+	pool->is_governed &= slot->form != JOB_SENT_IN_EXCHANGE;
+	if (slot->form == JOB_SENT_PAUSE_CHECK)
+		pool->check_at = now + LEASE_CLIENT_RETRY;
+	end_request(slot);
 	if (slot->state == JOB_CLAIMING) {
-		enter(slot, JOB_FREE);
-		pool->may_have_jobs = true;
+		job_slot_enter(slot, JOB_FREE);
+		ready_jobs_assume(&pool->ready);
 		pool->window = pool->burst = 0;
 		pool->claim_at = now + LEASE_CLIENT_RETRY;
 	} else if (slot->state == JOB_WAITING || slot->state == JOB_RUNNING) {
@@ -225,21 +285,32 @@ static void on_no_effect(struct job_pool *pool, msec now, struct job_slot *slot)
 
 static void on_unknown(struct job_pool *pool, msec now, struct job_slot *slot)
 {
-	slot->ticket = 0;
+	end_request(slot);
 	slot->was_repeated = true;
 	if (slot->state == JOB_CLAIMING) {
-		enter(slot, JOB_FETCHING);
-		pool->may_have_jobs = true;
+		job_slot_enter(slot, JOB_FETCHING);
+		ready_jobs_assume(&pool->ready);
 	} else if (slot->state == JOB_WAITING || slot->state == JOB_RUNNING) {
 		lease_client_unanswered(&slot->timing, now);
 	}
 }
 
-void job_pool_sent(struct job_pool *pool, msec now, struct job_slot *slot, uint64_t ticket)
+static void set_ticket(struct job_pool *pool, msec now, struct job_slot *slot, uint64_t ticket)
 {
 	slot->ticket = ticket;
 	if (ticket == 0)
 		on_no_effect(pool, now, slot);
+}
+
+void job_pool_sent(struct job_pool *pool, msec now, struct job_slot *slot, uint64_t ticket)
+{
+	if (slot->form != JOB_SENT_IN_EXCHANGE) {
+		set_ticket(pool, now, slot, ticket);
+		return;
+	}
+	for (slot = pool->slot; slot < pool->slot + pool->options.slots; slot++)
+		if (slot->form == JOB_SENT_IN_EXCHANGE && slot->ticket == 0)
+			set_ticket(pool, now, slot, ticket);
 }
 
 /* ---- answers ---- */
@@ -258,8 +329,8 @@ static void store_terms(const struct job_pool *pool, struct job_slot *slot, cons
 		terms = (struct pqueue_terms){.attempts_max = pool->options.take.tries_max};
 	slot->attempts_max = terms.attempts_max;
 	slot->backoff = terms.backoff;
-	if (terms.attempts_max > 0)
-		lease_client_require_renewal(&slot->timing);   /* see lease_claim */
+	if (terms.attempts_max > 0 && (slot->form != JOB_SENT_IN_EXCHANGE || slot->attempt >= terms.attempts_max))
+		lease_client_require_renewal(&slot->timing);   /* see lease_claim and pqueue_exchange */
 }
 
 static bool store_job(const struct job_pool *pool, struct job_slot *slot, const struct result *result)
@@ -286,7 +357,9 @@ static void admit(struct job_pool *pool, msec now, struct job_slot *slot)
 			return;
 		}
 	}
-	enter(slot, JOB_WAITING);
+	job_slot_enter(slot, JOB_WAITING);
+	pool->is_governed = slot->backoff > 0;
+	pool->has_waited = false;
 	slot->claimed_at = now;
 	slot->batch_limit = job_pool_batch_limit(pool, slot);
 }
@@ -306,24 +379,31 @@ static bool may_be_last_retry(const struct job_slot *slot)
 	return slot->attempt > 1 && (slot->backoff == 0 || (slot->attempts_max > 0 && slot->attempt >= slot->attempts_max));
 }
 
+void job_pool_on_empty(struct job_pool *pool, msec now, uint64_t withheld)
+{
+	ready_jobs_on_empty(&pool->ready, withheld);
+	if (now >= pool->idle_at && !ready_jobs_may_exist(&pool->ready) && pool->phase == JOB_POOL_WORKING)
+		pool->phase = JOB_POOL_IDLED;
+	pool->was_empty = true;
+}
+
 /* Handles the answer in CLAIMING or FETCHING. */
 static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
 {
 	bool was_fetched = slot->state == JOB_FETCHING;
 
-	pool->may_have_jobs |= result->outcome != OUTCOME_NOTHING;
+	if (result->outcome != OUTCOME_NOTHING)
+		ready_jobs_assume(&pool->ready);
 	if (result->outcome == OUTCOME_NOTHING) {
-		if (now >= pool->idle_at && !pool->may_have_jobs && pool->phase == JOB_POOL_WORKING)
-			pool->phase = JOB_POOL_IDLED;
-		pool->was_empty = true;
-		enter(slot, JOB_FREE);
+		job_pool_on_empty(pool, now, result->count);
+		job_slot_enter(slot, JOB_FREE);
 	} else if (result->outcome == OUTCOME_DONE && result->values == 0 && !result->left_out) {
-		enter(slot, JOB_FREE);
+		job_slot_enter(slot, JOB_FREE);
 		pool->claim_at = now + YIELD_PAUSE;
 	} else if (result->left_out && slot->state == JOB_CLAIMING) {
-		enter(slot, JOB_FETCHING);
+		job_slot_enter(slot, JOB_FETCHING);
 	} else if (!store_job(pool, slot, result)) {
-		enter(slot, JOB_FREE);
+		job_slot_enter(slot, JOB_FREE);
 		fail(pool, ERROR_MALFORMED);
 	} else if (slot->version == 0) {
 		conclude(slot, JOB_UNDONE, JOB_RETURNING);   /* it has no fencing token, so it must be claimed again */
@@ -339,7 +419,7 @@ static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const
 	update_window(pool, slot, was_fetched);
 }
 
-static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
+void job_pool_on_result(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
 {
 	/* While the lease cannot have expired, only an earlier copy of the acknowledgement or return can have ended it. */
 	bool was_ended = result->outcome == OUTCOME_NOTHING && slot->was_repeated &&
@@ -354,40 +434,64 @@ static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, co
 	else if (slot->state == JOB_ACKNOWLEDGING)
 		conclude(slot, slot->outcome == OUTCOME_DONE ? JOB_DONE : JOB_LOST, JOB_SWEEPING);
 	else if (slot->state == JOB_RETURNING)
-		enter(slot, JOB_FREE);
+		job_slot_enter(slot, JOB_FREE);
 	else
 		lease_client_answered(&slot->timing, now, result->outcome == OUTCOME_DONE);
 }
 
-void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer *answer)
+/* The waiting jobs return to a paused queue. */
+static void on_pause_checked(struct job_pool *pool, struct job_slot *asker, bool is_paused)
 {
-	struct job_slot *slot = NULL;
+	end_request(asker);
+	pool->has_waited = false;
+	pool->check_at = MSEC_NEVER;
+	for (struct job_slot *slot = pool->slot; is_paused && slot < pool->slot + pool->options.slots; slot++)
+		if (slot->state == JOB_WAITING)
+			conclude(slot, JOB_UNDONE, JOB_RETURNING);
+}
+
+/* Returns false if the result is malformed. slot: any one with the ticket. */
+static bool on_success(struct job_pool *pool, msec now, struct job_slot *slot, struct bytes encoded)
+{
 	struct result result;
 
-	for (size_t i = 0; i < pool->options.slots; i++)
-		if (pool->slot[i].ticket == answer->ticket && answer->ticket != 0)
-			slot = &pool->slot[i];
-	if (!slot)
-		return;
-	slot->was_repeated |= answer->was_repeated;
-	slot->answer_version = answer->version;
-	if (slot->state == JOB_CLAIMING)
-		slot->version = answer->reason == OK ? answer->version : 0;
-	if (answer->reason == ERROR_TIMEOUT || answer->reason == ERROR_INDETERMINATE) {
-		on_unknown(pool, now, slot);
-	} else if (answer->reason != OK) {
-		on_no_effect(pool, now, slot);
-	} else if (result_decode(answer->result, &result) == OK) {
-		on_result(pool, now, slot, &result);
-	} else {
-		on_no_effect(pool, now, slot);
-		fail(pool, ERROR_MALFORMED);
+	if (result_decode(encoded, &result) != OK)
+		return false;
+	if (slot->form == JOB_SENT_IN_EXCHANGE)
+		return job_pool_on_exchange(pool, now, slot->ticket, &result);
+	if (slot->form == JOB_SENT_PAUSE_CHECK)
+		on_pause_checked(pool, slot, result.outcome == OUTCOME_DONE);
+	else
+		job_pool_on_result(pool, now, slot, &result);
+	return true;
+}
+
+void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer *answer)
+{
+	bool is_unknown = answer->reason == ERROR_TIMEOUT || answer->reason == ERROR_INDETERMINATE;
+	struct job_slot *end = pool->slot + pool->options.slots, *asker = NULL;
+
+	for (struct job_slot *slot = pool->slot; slot < end && answer->ticket != 0; slot++) {
+		if (slot->ticket != answer->ticket)
+			continue;
+		asker = slot;
+		slot->was_repeated |= answer->was_repeated;
+		slot->answer_version = answer->version;
+		if (slot->state == JOB_CLAIMING)
+			slot->version = answer->reason == OK ? answer->version : 0;
 	}
+	if (!asker || (answer->reason == OK && on_success(pool, now, asker, answer->result)))
+		return;
+	for (struct job_slot *slot = pool->slot; slot < end; slot++)
+		if (slot->ticket == answer->ticket)
+			(is_unknown ? on_unknown : on_no_effect)(pool, now, slot);
+	if (answer->reason == OK)
+		fail(pool, ERROR_MALFORMED);
 }
 
 void job_pool_on_failover(struct job_pool *pool, msec now, uint64_t resent)
 {
-	pool->may_have_jobs = true;
+	ready_jobs_assume(&pool->ready);
 	for (struct job_slot *slot = pool->slot; slot < pool->slot + pool->options.slots; slot++)
 		if (slot->ticket != 0 && (slot->ticket > resent || slot->state != JOB_CLAIMING))
 			on_unknown(pool, now, slot);
@@ -395,9 +499,10 @@ void job_pool_on_failover(struct job_pool *pool, msec now, uint64_t resent)
 
 void job_pool_on_change(struct job_pool *pool, struct bytes change)
 {
-	struct change decoded;
+	bool had_jobs = ready_jobs_may_exist(&pool->ready);
 
-	pool->may_have_jobs |= change_decode(change, &decoded) != OK || decoded.op == CHANGE_PUT;
+	ready_jobs_on_change(&pool->ready, change);
+	pool->was_empty |= had_jobs && !ready_jobs_may_exist(&pool->ready);
 }
 
 /* ---- commands ---- */
@@ -419,6 +524,9 @@ bool job_pool_may_run(const struct job_pool *pool, msec now, const struct job_sl
 {
 	if (slot->state != JOB_WAITING || pool->phase != JOB_POOL_WORKING || slot->timing.is_lost ||
 		!lease_client_may_begin(&slot->timing, now - slack) || has_running_twin(pool, slot))
+		return false;
+	if (pool->options.spare > 0 &&
+		job_pool_count(pool, JOB_RUNNING, JOB_SWEEPING) >= pool->options.slots - pool->options.spare)
 		return false;
 	return !slot->is_suspect || job_pool_count(pool, JOB_CLAIMING, JOB_RETURNING) == 1;
 }
@@ -477,6 +585,8 @@ void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, en
 	bool counts = how == JOB_EXIT_TIMEOUT || (how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING);
 	const struct work_failure cause = how == JOB_EXIT_FAILURE ? *failure : WORK_FAILURE(JOB_TIMEOUT_STATUS);
 	const struct work_failure of_each = batch_failure(cause, job_batch_count(slot));
+	const msec ack_at = job_pool_exchanges(pool) && job_pool_count(pool, JOB_CLAIMING, JOB_CLAIMING) > 0 ? now + ACK_LINGER
+													     : 0;
 
 	ASSERT(slot->state == JOB_RUNNING);
 	if (counts && !cause.is_rejected)   /* a worker that rejects a job is healthy */
@@ -490,10 +600,12 @@ void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, en
 	for (; slot != NULL; slot = slot->next) {
 		if (counts)
 			store_failure(slot, &of_each);
-		if (how == JOB_EXIT_SUCCESS)
-			enter(slot, JOB_ACKNOWLEDGING);
-		else
+		if (how == JOB_EXIT_SUCCESS) {
+			job_slot_enter(slot, JOB_ACKNOWLEDGING);
+			slot->send_at = ack_at;
+		} else {
 			conclude(slot, counts ? JOB_FAILED : JOB_UNDONE, JOB_SWEEPING);
+		}
 	}
 }
 
@@ -504,7 +616,7 @@ void job_pool_on_swept(struct job_slot *slot)
 		next = slot->next;
 		slot->next = NULL;
 		slot->is_follower = false;
-		enter(slot, slot->verdict == JOB_DONE ? JOB_FREE : JOB_RETURNING);
+		job_slot_enter(slot, slot->verdict == JOB_DONE ? JOB_FREE : JOB_RETURNING);
 	}
 }
 
@@ -576,17 +688,18 @@ bool job_pool_is_over(struct job_pool *pool, msec now)
 
 msec job_pool_deadline(const struct job_pool *pool)
 {
-	msec at = msec_min(pool->give_up_at, pool->batch_at);
+	msec at = msec_min(pool->give_up_at, pool->batch_at), check_at = next_check_at(pool);
 	bool fetches = may_fetch(pool);
 
-	if (job_pool_count(pool, JOB_FREE, JOB_FREE) > 0)
-		at = msec_min(at, next_claim_at(pool));
+	at = msec_min(at, job_pool_next_claim_at(pool));
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		const struct job_slot *slot = &pool->slot[i];
 
 		if (slot->ticket != 0 || slot->state == JOB_FREE || slot->state == JOB_SWEEPING ||
 			(slot->state == JOB_FETCHING && !fetches))
 			continue;
+		if (slot->state == JOB_WAITING)
+			at = msec_min(at, check_at);
 		if (slot->state != JOB_WAITING && slot->state != JOB_RUNNING)
 			at = msec_min(at, slot->send_at);
 		else if (!slot->timing.is_lost)

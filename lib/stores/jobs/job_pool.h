@@ -13,8 +13,11 @@
  * While its breaker is open, the pool starts one job after each pause, and yields to other workers. A suspect waits until the
  * other slots are free, and keeps them free. See collections/pqueue_workers.h.
  *
- * A batch is a list of slots that run one command, and are swept together. Its first slot stands for it in the functions under
- * "commands". Each of its jobs has its own lease and requests, and the queue commits those that are sent together at once.
+ * A batch is a list of slots that run one command, and are swept together. The functions under "commands" take its first slot.
+ * Each of its jobs has its own lease.
+ *
+ * With options.exchanges, and once a claim has shown that the queue has pqueue_exchange, the acknowledgements and claims that
+ * are due share one request and its ticket. The pool never claims more jobs than it can start after the answer.
  */
 #ifndef JOBS_JOB_POOL_H
 #define JOBS_JOB_POOL_H
@@ -26,6 +29,7 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_client.h"
 #include "stores/collections/result.h"
+#include "stores/jobs/ready_jobs.h"
 
 #define JOB_POOL_PATIENCE 5000   /* msec that a stopping pool waits for answers after its last command has ended */
 #define JOB_TIMEOUT_STATUS 124   /* of an attempt that has timed out, as in timeout(1) */
@@ -73,11 +77,14 @@ struct job_slot {      /* the driver may read every field */
 	bool is_follower; /* another slot is the first of its batch */
 	bool is_suspect; /* from WAITING on: it was running beside other jobs when a worker died */
 	bool was_repeated; /* an earlier copy of the request may have been applied */
+	enum { JOB_SENT_ALONE, JOB_SENT_IN_EXCHANGE, JOB_SENT_PAUSE_CHECK } form; /* of the request in flight */
 };
 
 struct job_pool_options {
 	struct collection_shape shape;
 	size_t slots; /* with batches: the commands that run at once, times batch.size */
+	size_t spare; /* of those, the ones that only let a claim share a request with the acknowledgement that makes room */
+	bool exchanges;
 	struct batch_options batch;
 	uint64_t jobs_max; /* the pool drains after it has started this many; 0: no limit */
 	msec timeout; /* of each attempt; 0 or MSEC_NEVER: none */
@@ -90,8 +97,9 @@ struct job_pool_options {
 struct job_pool { /* the driver may read every field */
 	struct job_pool_options options;
 	struct job_slot *slot;
-	bool may_have_jobs;
-	bool was_empty; /* the last claim found no job, and the pause after the next change has not begun */
+	struct ready_jobs ready;
+	bool was_empty; /* the queue was empty, and the pause after the next change has not begun */
+	bool is_governed; /* the queue has the commands of pqueue_control.h */
 	msec claim_at;
 	msec idle_at; /* when options.idle ends; MSEC_NEVER: it is not running */
 	msec unused_at; /* the same, but it also runs while requests are unanswered */
@@ -99,6 +107,8 @@ struct job_pool { /* the driver may read every field */
 	uint64_t claims, started;
 	size_t window; /* claims to send at once. Each job adds one; 0: the last claim has found none */
 	size_t burst; /* of those, the ones that are still to be sent */
+	bool has_waited; /* the next batch has, since the queue was last seen without a pause; so it starts only after a query */
+	msec check_at; /* when that query is due; MSEC_NEVER: the batch is not ready for it */
 	msec batch_at; /* when batch.wait ends for the next batch; MSEC_NEVER: it is not running */
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
 	msec aborted_at, give_up_at;
@@ -112,7 +122,7 @@ void job_pool_fini(struct job_pool *pool);
 /* ---- requests ---- */
 
 enum job_request { JOB_REQUEST_NONE, JOB_REQUEST_COMMAND, JOB_REQUEST_QUERY };
-/* Appends the request that is due for this slot, if any. The driver must then call job_pool_sent. */
+/* Appends the request that is due for this slot, if any; it claims jobs only if the slot is then CLAIMING. Call job_pool_sent next. */
 enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out);
 void job_pool_sent(struct job_pool *pool, msec now, struct job_slot *slot, uint64_t ticket); /* ticket 0: it was not sent */
 

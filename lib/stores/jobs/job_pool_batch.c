@@ -70,12 +70,18 @@ static size_t form(struct job_pool *pool, msec now, struct job_slot *const *wait
 
 	count = batch.count;
 	batch_fini(&batch);
-	if (may_grow && now < start_at)
+	if (may_grow && now < start_at) {
 		pool->batch_at = start_at;
+		pool->has_waited = true;
+	}
 	if (may_grow && (now < start_at || pool->window > 0)) /* the queue may have more */
 		return 0;
 	for (size_t i = 0; i < count && may_run; i++)
 		may_run = job_pool_may_run(pool, now, waiting[i], RENEWAL_SLACK);
+	if (may_run && pool->has_waited && waiting[0]->backoff > 0) { /* a queue with the commands of 0.7 has no pause */
+		pool->check_at = pool->check_at != MSEC_NEVER ? pool->check_at : now;
+		return 0;
+	}
 	return may_run ? count : 0;
 }
 
@@ -87,6 +93,7 @@ static struct job_slot *start_batch(struct job_pool *pool, msec now)
 	count = count > 0 ? form(pool, now, waiting, count) : 0;
 	for (size_t i = 0; i < count; i++) {
 		job_pool_run(pool, now, waiting[i]);
+		pool->check_at = MSEC_NEVER;
 		waiting[i]->is_follower = i > 0;
 		waiting[i]->next = i + 1 < count ? waiting[i + 1] : NULL;
 	}
@@ -96,16 +103,38 @@ static struct job_slot *start_batch(struct job_pool *pool, msec now)
 	return first;
 }
 
+static struct job_slot *earliest_waiting(const struct job_pool *pool, uint64_t after_claim)
+{
+	struct job_slot *found = NULL;
+
+	for (struct job_slot *slot = pool->slot; slot < pool->slot + pool->options.slots; slot++)
+		if (slot->state == JOB_WAITING && slot->claim > after_claim && (found == NULL || slot->claim < found->claim))
+			found = slot;
+	return found;
+}
+
+/* Jobs start in the order of their claims, so none overtakes a job that only awaits a renewal. */
+static struct job_slot *start_single(struct job_pool *pool, msec now)
+{
+	for (struct job_slot *slot = earliest_waiting(pool, 0); slot != NULL; slot = earliest_waiting(pool, slot->claim)) {
+		if (job_pool_start(pool, now, slot))
+			return slot;
+		if (!slot->timing.is_lost && !lease_client_may_begin(&slot->timing, now))
+			break;
+	}
+	return NULL;
+}
+
 struct job_slot *job_pool_start_next(struct job_pool *pool, msec now)
 {
 	uint64_t size = pool->options.batch.size;
 
 	pool->batch_at = MSEC_NEVER;
-	if (size > 0)
-		return count_commands(pool) < pool->options.slots / size ? start_batch(pool, now) : NULL;
-	for (struct job_slot *slot = pool->slot; slot < pool->slot + pool->options.slots; slot++)
-		if (job_pool_start(pool, now, slot))
-			return slot;
+	if (size == 0)
+		return start_single(pool, now);
+	if (count_commands(pool) < pool->options.slots / size)
+		return start_batch(pool, now);
+	pool->has_waited |= job_pool_count(pool, JOB_WAITING, JOB_WAITING) > 0;
 	return NULL;
 }
 

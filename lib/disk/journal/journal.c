@@ -100,21 +100,25 @@ static void journal_free(struct journal *journal)
 {
 	const int fd[] = {journal->job.tail.fd, journal->directory, journal->lock};
 	struct queue *const queue[] = {&journal->marks, &journal->events, &journal->damaged, &journal->to_delete,
-		&journal->job.to_delete, &journal->job.batches, &journal->requests, &journal->parts};
+		&journal->job.to_delete, &journal->job.batches, &journal->requests, &journal->parts, &journal->seeks,
+		&journal->readings};
 	struct journal_part part;
 	struct journal_request request;
+	struct journal_reading reading;
 
 	for (size_t i = 0; i < sizeof fd / sizeof fd[0]; i++)
 		if (fd[i] >= 0)
 			close(fd[i]);
 	journal_drop_batches(&journal->waiting);
 	journal_drop_batches(&journal->stored);
-	journal_drop_batches(&journal->reading.patch.batches);
+	while (queue_take(&journal->readings, &reading, sizeof reading)) {
+		journal_drop_batches(&reading.patch.batches);
+		journal_part_fini(&reading.part);
+	}
 	while (queue_take(&journal->requests, &request, sizeof request))
 		journal_drop_batches(&request.patch);
 	while (journal_next_part(journal, &part))
 		journal_part_fini(&part);
-	journal_part_fini(&journal->reading.part);
 	for (size_t i = 0; i < sizeof queue / sizeof queue[0]; i++)
 		queue_fini(queue[i]);
 	for (size_t i = 0; i < AUX_ORDERS; i++) {

@@ -50,7 +50,7 @@ static int delete_from(struct journal *journal, uint64_t end)
 		if (journal->state.run[i].first > end)
 			journal->state.run[i].first = end;
 	journal->marks.count = 0;
-	memset(journal->cursor, 0, sizeof journal->cursor);
+	journal_read_forget_positions(journal);
 	return journal_table_count(journal) > 0 && end < journal->state.next ? cut_last(journal, end) : 0;
 }
 

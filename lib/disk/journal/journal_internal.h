@@ -81,6 +81,7 @@ struct journal_reading {
 	struct journal_cursor cursor;
 	struct journal_patch patch;
 
+	struct journal_cursor sought; /* of the part, if many batches were skipped to reach it; otherwise zero */
 	struct journal_part part; /* without records: the whole damaged range, which may begin before `sequence` */
 	bool has_bad_header;
 	int error;
@@ -163,7 +164,8 @@ struct journal {
 		struct journal_cursor at;
 	} cursor[JOURNAL_CURSORS];
 	size_t next_cursor;
-	struct journal_reading reading;
+	struct queue seeks; /* struct journal_cursor, ascending: the batches that reads had to search for */
+	struct queue readings; /* struct journal_reading: one patch, or some reads; they belong to the thread while it runs */
 	struct journal_task reader;
 
 	bool is_closed;
@@ -216,6 +218,7 @@ void journal_trim_save_clock(struct journal *journal); /* in the background */
 void journal_trim_oldest(struct journal *journal);
 
 /* journal_read.c */
+void journal_read_forget_positions(struct journal *journal); /* after batches have moved or were removed */
 void journal_read_start(struct journal *journal); /* starts the next request if none is running */
 void journal_read_request(struct journal *journal, struct journal_request request);
 bool journal_read_is_damage(int error);
@@ -223,7 +226,7 @@ bool journal_read_is_damage(int error);
 /* journal_patch.c */
 void journal_patch_prepare(struct journal *journal, uint64_t sequence); /* lists a segment for an offset before the first */
 void journal_patch_run(struct journal_reading *reading);
-void journal_patch_collect(struct journal *journal);
+void journal_patch_collect(struct journal *journal, struct journal_reading *reading);
 
 /* journal_job.c */
 void journal_job_run(struct journal_job *job);

@@ -146,12 +146,10 @@ static void update_table(struct journal *journal, const struct journal_patch *pa
 	}
 }
 
-void journal_patch_collect(struct journal *journal)
+void journal_patch_collect(struct journal *journal, struct journal_reading *reading)
 {
-	struct journal_reading *reading = &journal->reading;
-
 	journal_drop_batches(&reading->patch.batches);
-	memset(journal->cursor, 0, sizeof journal->cursor);
+	journal_read_forget_positions(journal);
 	if (reading->error == 0)
 		update_table(journal, &reading->patch);
 	else if (journal->error == 0 && !journal_job_is_full(reading->error))

@@ -1,14 +1,21 @@
 /*
- * journal_read.c - reading, one request at a time in the thread pool.
+ * journal_read.c - reading, in order, in one task of the thread pool at a time.
  *
- *     journal_read -> requests -> reading -> parts -> journal_next_part
+ *     journal_read -> requests -> readings -> parts -> journal_next_part
  */
 #include <errno.h>
+#include <string.h>
 
 #include "core/base/check.h"
+#include "core/base/minmax.h"
+#include "core/base/search.h"
 #include "disk/journal/journal_internal.h"
 #include "streams/records/compression.h"
 #include "streams/records/time_gap.h"
+
+#define SEEK_DISTANCE (2 * JOURNAL_SCAN_WINDOW) /* bytes that a read skips before its position is worth storing */
+#define SEEKS_MAX 4096
+#define READINGS_MAX 16 /* small reads that share one task, and then one turn of the loop */
 
 void journal_part_fini(struct journal_part *part)
 {
@@ -85,8 +92,10 @@ static bool gather(struct journal_scan *scan, struct journal_head *head, size_t 
 	return part->count > 0;
 }
 
-static void read_part(struct journal_scan *scan, uint64_t sequence, size_t size, struct journal_part *part)
+static void read_part(struct journal_scan *scan, struct journal_reading *reading)
 {
+	const uint64_t sequence = reading->sequence;
+	struct journal_part *part = &reading->part;
 	struct journal_head head;
 	bool is_found;
 	uint64_t first;
@@ -95,7 +104,9 @@ static void read_part(struct journal_scan *scan, uint64_t sequence, size_t size,
 		journal_scan_skip(scan, &head);
 	first = scan->at.sequence;
 	if (is_found && head.sequence <= sequence) {
-		if (gather(scan, &head, size, part))
+		if (head.position > reading->cursor.position + SEEK_DISTANCE)
+			reading->sought = (struct journal_cursor){head.position, head.sequence};
+		if (gather(scan, &head, reading->size, part))
 			return;
 		first = head.sequence;
 	}
@@ -121,7 +132,7 @@ static void read_segment(struct journal_reading *reading)
 	int error = open_segment(&scan, reading);
 
 	if (error == 0) {
-		read_part(&scan, reading->sequence, reading->size, &reading->part);
+		read_part(&scan, reading);
 		reading->cursor = scan.at;
 		reading->has_bad_header = scan.has_bad_header;
 		error = scan.error;
@@ -142,10 +153,14 @@ static void in_thread(void *self)
 {
 	struct journal *journal = self;
 
-	if (!queue_is_empty(&journal->reading.patch.batches))
-		journal_patch_run(&journal->reading);
-	else if (is_in_segment(&journal->reading))
-		read_segment(&journal->reading);
+	for (size_t i = journal->readings.first; i < journal->readings.count; i++) {
+		struct journal_reading *reading = (struct journal_reading *)journal->readings.item + i;
+
+		if (!queue_is_empty(&reading->patch.batches))
+			journal_patch_run(reading);
+		else if (is_in_segment(reading))
+			read_segment(reading);
+	}
 	uv_sem_post(&journal->reader.done);
 }
 
@@ -156,6 +171,40 @@ static void put_part(struct journal *journal, struct journal_part part)
 	*(struct journal_part *)queue_put(&journal->parts, sizeof part) = part;
 }
 
+/* Returns how many of the stored positions are at or before the offset. */
+static size_t count_seeks(const struct journal *journal, uint64_t sequence)
+{
+	const struct journal_cursor *seek = journal->seeks.item;
+	size_t low = 0, high = journal->seeks.count;
+
+	SEARCH_FIRST(low, high, middle, seek[middle].sequence <= sequence);
+	return low;
+}
+
+/* A full index drops every second position. */
+static void add_seek(struct journal *journal, struct journal_cursor at)
+{
+	struct journal_cursor *seek = journal->seeks.item;
+
+	if (journal->seeks.count == SEEKS_MAX) {
+		journal->seeks.count /= 2;
+		for (size_t i = 0; i < journal->seeks.count; i++)
+			seek[i] = seek[2 * i + 1];
+	}
+	size_t before = count_seeks(journal, at.sequence), after = journal->seeks.count - before;
+
+	(void)queue_put(&journal->seeks, sizeof at);
+	seek = journal->seeks.item;
+	memmove(seek + before + 1, seek + before, after * sizeof at);
+	seek[before] = at;
+}
+
+void journal_read_forget_positions(struct journal *journal)
+{
+	memset(journal->cursor, 0, sizeof journal->cursor);
+	queue_fini(&journal->seeks);
+}
+
 static struct journal_reading plan(const struct journal *journal, size_t n, uint64_t sequence)
 {
 	struct journal_reading reading = {.directory = journal->directory,
@@ -163,8 +212,12 @@ static struct journal_reading plan(const struct journal *journal, size_t n, uint
 		.segment = *journal_table_at(journal, n),
 		.end = journal_table_end(journal, n),
 		.sequence = sequence};
+	const struct journal_cursor *seek = journal->seeks.item;
+	size_t before = count_seeks(journal, sequence);
 
 	reading.cursor = (struct journal_cursor){JOURNAL_SEGMENT_HEAD, reading.segment.first};
+	if (before > 0 && seek[before - 1].sequence > reading.segment.first)
+		reading.cursor = seek[before - 1];
 	for (size_t i = 0; i < JOURNAL_CURSORS; i++) {
 		struct journal_cursor at = journal->cursor[i].at;
 
@@ -175,13 +228,11 @@ static struct journal_reading plan(const struct journal *journal, size_t n, uint
 	return reading;
 }
 
-static void collect(struct journal *journal)
+static void collect(struct journal *journal, const struct journal_reading *reading)
 {
-	struct journal_reading *reading = &journal->reading;
 	struct journal_part part = reading->part;
 	bool is_deleted = reading->segment.first < journal_table_at(journal, 0)->first;
 
-	reading->part = (struct journal_part){.records = NULL};
 	if (!is_in_segment(reading)) {
 		part.sequence = reading->sequence;
 		part.count = reading->sequence < reading->segment.first ? reading->segment.first - reading->sequence : 0;
@@ -204,6 +255,8 @@ static void collect(struct journal *journal)
 		part = (struct journal_part){.sequence = reading->sequence, .count = end - reading->sequence};
 	}
 	put_part(journal, part);
+	if (reading->sought.position > 0)
+		add_seek(journal, reading->sought);
 	journal->cursor[journal->next_cursor].segment = reading->segment.first;
 	journal->cursor[journal->next_cursor].at = reading->cursor;
 	journal->next_cursor = (journal->next_cursor + 1) % JOURNAL_CURSORS;
@@ -211,31 +264,51 @@ static void collect(struct journal *journal)
 
 static void after_thread(void *self);
 
+/* Returns the size of the request, or JOURNAL_PART_MAX for a patch, which runs alone. */
+static size_t weight_of(const struct journal_request *request)
+{
+	return queue_is_empty(&request->patch) ? u64_max(request->size, JOURNAL_PART_MAX / READINGS_MAX) : JOURNAL_PART_MAX;
+}
+
 /* Every request goes through the thread pool, even one without records, so that each answer wakes the loop. */
 void journal_read_start(struct journal *journal)
 {
 	struct journal_request request;
+	const struct journal_request *next;
+	size_t weight = 0;
 
-	if (!journal->options.loop || journal->reader.is_running || !queue_take(&journal->requests, &request, sizeof request))
+	if (!journal->options.loop || journal->reader.is_running)
 		return;
-	if (!queue_is_empty(&request.patch))
-		journal_patch_prepare(journal, request.sequence);
-	journal->reading = plan(journal, journal_table_find(journal, request.sequence), request.sequence);
-	journal->reading.patch.batches = request.patch;
-	journal->reading.size = request.size;
-	journal_task_start(journal, &journal->reader, in_thread, after_thread);
+	while (queue_take(&journal->requests, &request, sizeof request)) {
+		if (!queue_is_empty(&request.patch))
+			journal_patch_prepare(journal, request.sequence);
+		struct journal_reading reading = plan(journal, journal_table_find(journal, request.sequence), request.sequence);
+
+		reading.patch.batches = request.patch;
+		reading.size = request.size;
+		*(struct journal_reading *)queue_put(&journal->readings, sizeof reading) = reading;
+		weight += weight_of(&request);
+		next = queue_first(&journal->requests, sizeof request);
+		if (next && weight + weight_of(next) > JOURNAL_PART_MAX)
+			break;
+	}
+	if (weight > 0)
+		journal_task_start(journal, &journal->reader, in_thread, after_thread);
 }
 
 static void after_thread(void *self)
 {
 	struct journal *journal = self;
+	struct journal_reading reading;
 
 	if (!journal_task_end(journal, &journal->reader))
 		return;
-	if (queue_is_empty(&journal->reading.patch.batches))
-		collect(journal);
-	else
-		journal_patch_collect(journal);
+	while (queue_take(&journal->readings, &reading, sizeof reading)) {
+		if (queue_is_empty(&reading.patch.batches))
+			collect(journal, &reading);
+		else
+			journal_patch_collect(journal, &reading);
+	}
 	journal_read_start(journal);
 	journal_settle(journal);
 }

@@ -9,6 +9,14 @@
 #define COUNT 5 /* records in a batch */
 #define BATCHES_MAX 256
 
+static _Atomic size_t bytes_read;
+
+ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
+{
+	bytes_read += nbytes;
+	return syscall(SYS_pread64, fd, buf, nbytes, offset);
+}
+
 static void patch(struct journal_scene *scene, uint64_t first, uint64_t count)
 {
 	struct queue batches = {0};
@@ -151,13 +159,46 @@ static void random_edits_match_a_model(void **state)
 	}
 }
 
+/* Returns the bytes that a read of one batch takes from the disk. */
+static size_t cost_of_read(struct journal_scene *scene, uint64_t sequence)
+{
+	size_t before = bytes_read;
+	struct journal_part part;
+
+	journal_edit_read(scene->journal, sequence, 1);
+	while (!journal_next_part(scene->journal, &part))
+		uv_run(&scene->loop, UV_RUN_ONCE);
+	assert_non_null(part.records);
+	assert_in_range(sequence, part.sequence, part.sequence + part.count - 1);
+	assert_int_equal(bytes_get_be64(blob_bytes(part.records).data), part.sequence);
+	journal_part_fini(&part);
+	return bytes_read - before;
+}
+
+static void random_reads_soon_stop_scanning_the_segment(void **state)
+{
+	enum { BATCHES = 100, LARGE = 200, STRIDE = 37 };
+	struct journal_scene *scene = *state;
+
+	scene_open_with(scene, KEEP_ALL);
+	/* The second set of batches has other positions for the same offsets. */
+	for (uint64_t count = LARGE; count <= LARGE + 50; count += 50) {
+		journal_edit_set_end(scene->journal, 0);
+		put_synced(scene, BATCHES, count, 1);
+		for (uint64_t i = BATCHES; i-- > 0;)
+			(void)cost_of_read(scene, i * count);
+		for (uint64_t i = 0; i < BATCHES; i++)
+			assert_true(cost_of_read(scene, i * STRIDE % BATCHES * count + i) < 4 * BATCH_SIZE(count));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {SCENE_TEST(a_patch_keeps_the_intact_batches_around_other_damage),
 		SCENE_TEST(a_large_hole_is_filled_with_several_segments),
 		SCENE_TEST(records_after_a_new_end_do_not_return_without_the_offsets_file),
 		SCENE_TEST(an_extract_has_the_intact_batches_from_an_offset_on_or_nothing),
-		SCENE_TEST(random_edits_match_a_model)};
+		SCENE_TEST(random_reads_soon_stop_scanning_the_segment), SCENE_TEST(random_edits_match_a_model)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,6 +15,7 @@
 #include "core/base/base64.h"
 #include "core/base/check.h"
 #include "core/base/text.h"
+#include "core/wire/json_scan.h"
 #include "cmd/shared/formats/jsontext.h"
 #include "node/node.h"
 #include "io/os/stdio.h"
@@ -43,7 +44,7 @@ static const struct {
 	{"produced", FROM_CONSUME | FROM_GATEWAY, FROM_GATEWAY},
 	{"ts", FROM_CONSUME, 0},
 	{"host", FROM_CONSUME, 0},
-	{"cursor", FROM_CONSUME, 0},
+	{"cursor", FROM_CONSUME | FROM_GATEWAY, 0},
 	{"origin", FROM_CONSUME, 0},
 	{"origin_host", FROM_CONSUME, 0},
 	{"certified_host", FROM_CONSUME, 0},
@@ -61,39 +62,104 @@ static const struct {
 struct record_members {
 	struct bytes data, base64, stream;   /* JSON; empty: absent */
 	struct bytes dropped;                /* the name of a member that may be the user's data; data is NULL if there is none */
+	unsigned printers;                   /* that print all other members so far */
+	unsigned present;                    /* a bit for each of printed_members */
 };
+
+/* Returns false if the object had this member before. */
+static bool add_member(struct record_members *members, struct bytes name, struct bytes value)
+{
+	struct bytes *own = text_is(name, "data") ? &members->data : text_is(name, "data_b64") ? &members->base64 :
+		text_is(name, "stream") ? &members->stream : NULL;
+	unsigned before = members->present;
+	size_t i = 0;
+
+	if (own) {
+		bool is_first = own->size == 0;
+
+		*own = value;
+		return is_first;
+	}
+	while (i < PRINTED_MEMBERS && !text_is(name, printed_members[i].name))
+		i++;
+	if (members->printers != 0)
+		members->dropped = name;
+	members->printers &= i < PRINTED_MEMBERS ? printed_members[i].printed : 0;
+	members->present |= 1u << i;
+	return members->present != before;
+}
+
+static void end_members(struct record_members *members)
+{
+	for (size_t i = 0; members->present != 0 && i < PRINTED_MEMBERS; i++)
+		if (!(members->present & 1u << i))
+			members->printers &= ~printed_members[i].always;
+	if (members->printers != 0)
+		members->dropped = bytes_of(NULL, 0);
+}
 
 /* object: in the stored form of document.h. */
 static struct record_members find_members(struct bytes object)
 {
-	struct record_members members = {0};
+	struct record_members members = {.printers = FROM_ANY};
 	struct bytes name, value;
-	unsigned printers = FROM_ANY, present = 0;
 
-	while (document_next_member(&object, &name, &value)) {
-		size_t i = 0;
-
-		if (text_is(name, "data")) {
-			members.data = value;
-		} else if (text_is(name, "data_b64")) {
-			members.base64 = value;
-		} else if (text_is(name, "stream")) {
-			members.stream = value;
-		} else {
-			while (i < PRINTED_MEMBERS && !text_is(name, printed_members[i].name))
-				i++;
-			if (printers != 0)
-				members.dropped = name;
-			printers &= i < PRINTED_MEMBERS ? printed_members[i].printed : 0;
-			present |= 1u << i;
-		}
-	}
-	for (size_t i = 0; present != 0 && i < PRINTED_MEMBERS; i++)
-		if (!(present & 1u << i))
-			printers &= ~printed_members[i].always;
-	if (printers != 0)
-		members.dropped = bytes_of(NULL, 0);
+	while (document_next_member(&object, &name, &value))
+		(void)add_member(&members, name, value);
+	end_members(&members);
 	return members;
+}
+
+/* Skips the rest of a string. Returns false if it has an escape or is invalid. */
+static bool skip_plain_string(struct json_scan *scan)
+{
+	scan->at += json_plain_size(bytes_of(scan->at, (size_t)(scan->end - scan->at)));
+	return json_take_here(scan, '"');
+}
+
+static bool take_simple_member(struct json_scan *scan, struct record_members *members, struct buffer *data)
+{
+	if (!json_take(scan, '"'))
+		return false;
+	struct bytes name = {scan->at, 0};
+
+	if (!skip_plain_string(scan))
+		return false;
+	name.size = (size_t)(scan->at - name.data) - 1;
+	if (!json_take(scan, ':'))
+		return false;
+	json_skip_space(scan);
+	const uint8_t *value = scan->at;
+	bool is_string = json_take_here(scan, '"'), is_valid;
+
+	if (text_is(name, "data"))
+		is_valid = is_string && json_string(scan, data) == NULL;
+	else
+		is_valid = is_string ? skip_plain_string(scan) : json_word(scan) || json_number(scan) == NULL;
+	return is_valid && add_member(members, name, bytes_of(value, (size_t)(scan->at - value)));
+}
+
+/*
+ * Reads the usual line in one pass: a valid record in "data", and otherwise only scalars without escapes. Returns false for
+ * any other text, which document_read then checks.
+ */
+static bool read_simple_object(struct bytes text, struct record_members *members, struct buffer *data)
+{
+	struct json_scan scan = {text.data, text.data + text.size};
+
+	*members = (struct record_members){.printers = FROM_ANY};
+	buffer_clear(data);
+	if (!json_take(&scan, '{'))
+		return false;
+	do {
+		if (!take_simple_member(&scan, members, data))
+			return false;
+	} while (json_take(&scan, ','));
+	if (!json_take(&scan, '}'))
+		return false;
+	json_skip_space(&scan);
+	end_members(members);
+	return scan.at == scan.end && members->data.size > 0 && members->base64.size == 0 && !members->dropped.data;
 }
 
 /* Decodes the member that holds the record into reader->decoded. */
@@ -170,11 +236,14 @@ static enum error decode_object(struct record_reader *reader, struct bytes objec
 static enum error decode(struct record_reader *reader, struct bytes text)
 {
 	struct document_fault fault;
+	struct record_members members;
 	struct buffer stored = {0};
 	enum error error;
 
 	if (!bytes_are_utf8(text))
 		error = framing_fail(reader, ERROR_MALFORMED, "it is not UTF-8 (column %zu)", utf8_prefix(text));
+	else if (read_simple_object(text, &members, &reader->decoded))
+		error = reader->streams ? decode_stream(reader, members.stream) : OK;
 	else if (!document_read(text, DOCUMENT_AS_GIVEN, &stored, &fault))
 		error = framing_fail(reader, ERROR_MALFORMED, "not JSON: %s (column %zu)", fault.what, fault.at);
 	else if (stored.data[0] != '{')

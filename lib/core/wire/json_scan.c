@@ -3,9 +3,12 @@
  */
 #include "core/wire/json_scan.h"
 
+#include <endian.h>
+
 #include "core/base/check.h"
 
 #define EACH_BYTE UINT64_C(0x0101010101010101)
+#define ESCAPED_SIZE_MAX 4   /* bytes that json_escape writes */
 
 enum { ENDS_WORD = 1, ENDS_RUN_IN_STRING = 2, ENDS_RUN_IN_BRACKETS = 4 };
 
@@ -22,6 +25,10 @@ static const uint8_t byte_roles[256] = {
 	[']'] = ENDS_RUN_IN_BRACKETS | ENDS_WORD,
 	['}'] = ENDS_RUN_IN_BRACKETS | ENDS_WORD,
 };
+
+/* The character for each byte that may follow a backslash, except u. */
+static const uint8_t short_escapes[256] = {
+	['"'] = '"', ['\\'] = '\\', ['/'] = '/', ['b'] = '\b', ['f'] = '\f', ['n'] = '\n', ['r'] = '\r', ['t'] = '\t'};
 
 static bool read_hex4(struct json_scan *scan, uint32_t *out)
 {
@@ -54,8 +61,6 @@ static size_t read_unicode(struct json_scan *scan, uint8_t out[4])
 
 size_t json_escape(struct json_scan *scan, uint8_t out[4])
 {
-	static const char letters[] = "\"\\/bfnrt", meant[] = "\"\\/\b\f\n\r\t";
-	const char *letter;
 	uint8_t first;
 
 	if (scan->at == scan->end)
@@ -63,11 +68,8 @@ size_t json_escape(struct json_scan *scan, uint8_t out[4])
 	first = *scan->at++;
 	if (first == 'u')
 		return read_unicode(scan, out);
-	letter = first != '\0' ? strchr(letters, first) : NULL;
-	if (letter == NULL)
-		return 0;
-	out[0] = (uint8_t)meant[letter - letters];
-	return 1;
+	out[0] = short_escapes[first];
+	return out[0] != 0;
 }
 
 static bool skip_digits(struct json_scan *scan)
@@ -108,10 +110,10 @@ bool json_word(struct json_scan *scan)
 	return false;
 }
 
-/* Whether any of the 8 bytes is less than `limit`, which is at most 128. */
-static bool has_byte_below(uint64_t word, uint8_t limit)
+/* Sets the top bit of the lowest byte that is less than `limit`, which is at most 128, and perhaps of higher bytes. */
+static uint64_t mark_below(uint64_t word, uint8_t limit)
 {
-	return ((word - EACH_BYTE * limit) & ~word & EACH_BYTE * 0x80) != 0;
+	return (word - EACH_BYTE * limit) & ~word & EACH_BYTE * 0x80;
 }
 
 size_t json_plain_size(struct bytes text)
@@ -120,13 +122,38 @@ size_t json_plain_size(struct bytes text)
 
 	for (uint64_t word; text.size - size >= sizeof word; size += sizeof word) {
 		memcpy(&word, text.data + size, sizeof word);
-		if (has_byte_below(word, ' ') || has_byte_below(word ^ EACH_BYTE * '"', 1) ||
-			has_byte_below(word ^ EACH_BYTE * '\\', 1))
-			break;
+		word = le64toh(word);
+		/* Flipping bit 1 maps the quote to 0x20, and keeps the control characters below that. */
+		uint64_t marks = mark_below(word ^ EACH_BYTE * 2, 0x21) | mark_below(word ^ EACH_BYTE * '\\', 1);
+
+		if (marks != 0)
+			return size + (size_t)__builtin_ctzll(marks) / 8;
 	}
 	while (size < text.size && text.data[size] >= ' ' && text.data[size] != '"' && text.data[size] != '\\')
 		size++;
 	return size;
+}
+
+const char *json_string(struct json_scan *scan, struct buffer *out)
+{
+	for (;;) {
+		size_t plain = json_plain_size(bytes_of(scan->at, (size_t)(scan->end - scan->at))), size;
+		uint8_t *to = buffer_extend(out, plain + ESCAPED_SIZE_MAX);
+
+		memcpy(to, scan->at, plain);
+		out->size -= ESCAPED_SIZE_MAX;
+		scan->at += plain;
+		if (scan->at == scan->end)
+			return "a string has no closing quote";
+		if (json_take_here(scan, '"'))
+			return NULL;
+		if (!json_take_here(scan, '\\'))
+			return "a string has a control character that is not escaped";
+		size = json_escape(scan, to + plain);
+		if (size == 0)
+			return "a string has an invalid escape";
+		out->size += size;
+	}
 }
 
 /* ---- the end of a value ---- */
@@ -151,7 +178,8 @@ static enum json_stop skip_escape(struct json_scan *scan)
 	for (size_t i = 1; i < size; i++) {
 		if (i == left)
 			return JSON_STOP_MORE;
-		if (escape[i] == '\0' || !strchr(i == 1 ? "\"\\/bfnrtu" : "0123456789abcdefABCDEF", escape[i])) {
+		if (i == 1 ? size == 2 && !short_escapes[escape[i]]
+			   : escape[i] == '\0' || !strchr("0123456789abcdefABCDEF", escape[i])) {
 			scan->at++;
 			return JSON_STOP_BAD_ESCAPE;
 		}
@@ -165,6 +193,7 @@ static enum json_stop skip_rest_of_string(struct json_scan *scan)
 	enum json_stop stop = JSON_STOP_END;
 
 	while (stop == JSON_STOP_END) {
+		scan->at += json_plain_size(bytes_of(scan->at, (size_t)(scan->end - scan->at)));
 		if (!find_role(scan, ENDS_RUN_IN_STRING))
 			return JSON_STOP_MORE;
 		if (*scan->at != '\\')

@@ -50,6 +50,8 @@ size_t json_plain_size(struct bytes text);
 
 /* Reads what follows a backslash. Writes the character to `out` as UTF-8 and returns its size, 0 if it is no valid escape. */
 size_t json_escape(struct json_scan *scan, uint8_t out[4]);
+/* Appends the content of a string, from after its first quote to after its last. Returns as json_number does. */
+const char *json_string(struct json_scan *scan, struct buffer *out);
 
 /* ---- the end of a value: these count brackets outside strings, at any depth, and do not check the grammar ---- */
 

@@ -152,37 +152,14 @@ static void put_escaped(struct bytes text, struct buffer *out)
 	}
 }
 
-/* Decodes a string, from behind its first quote to behind its last. */
-static bool read_string(struct reader *reader, struct buffer *out)
-{
-	struct json_scan *scan = &reader->scan;
-
-	for (;;) {
-		const uint8_t *from = scan->at;
-		uint8_t decoded[4];
-		size_t size;
-
-		scan->at += json_plain_size(bytes_of(from, (size_t)(scan->end - from)));
-		buffer_append(out, bytes_of(from, (size_t)(scan->at - from)));
-		if (scan->at == scan->end)
-			return fail(reader, "a string has no closing quote");
-		if (json_take_here(scan, '"'))
-			return true;
-		if (!json_take_here(scan, '\\'))
-			return fail(reader, "a string has a control character that is not escaped");
-		size = json_escape(scan, decoded);
-		if (size == 0)
-			return fail(reader, "a string has an invalid escape");
-		buffer_append(out, bytes_of(decoded, size));
-	}
-}
-
 /* Decodes and writes a string. `names` holds the decoded one, from *at on. */
 static bool copy_string(struct reader *reader, size_t *at)
 {
 	*at = reader->names.size;
-	if (!read_string(reader, &reader->names))
-		return false;
+	const char *problem = json_string(&reader->scan, &reader->names);
+
+	if (problem)
+		return fail(reader, problem);
 	put(reader, "\"");
 	put_escaped(
 		bytes_of(reader->names.data ? reader->names.data + *at : NULL, reader->names.size - *at), reader->out);
@@ -499,11 +476,6 @@ bool document_element(struct bytes *rest, struct bytes *element)
 
 bool document_text(struct bytes string, struct buffer *out)
 {
-	struct document_fault fault;
-	struct reader reader = {.text = string.data, .fault = &fault};
-
-	if (string.size < 2 || string.data[0] != '"')
-		return false;
-	reader.scan = (struct json_scan){string.data + 1, string.data + string.size};
-	return read_string(&reader, out);
+	return string.size >= 2 && string.data[0] == '"' &&
+		json_string(&(struct json_scan){string.data + 1, string.data + string.size}, out) == NULL;
 }

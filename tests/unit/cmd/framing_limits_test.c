@@ -49,6 +49,9 @@ static const struct bad mistakes[] = {
 	BAD(FRAMING_JSON, "{\"data\":\"a\",\"from\":\"f\",\"id\":7,\"seq\":1}\n", 0, ERROR_MALFORMED, "record 1, line 1: the member \"id\""),
 	BAD(FRAMING_JSON, "{\"data\":\"a\",\"index\":1,\"status\":1,\"term\":1}\n", 0, ERROR_MALFORMED,
 		"record 1, line 1: the member \"status\""),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"from\":1,\"seq\":1,\"seq\":2}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON: an object has two"),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"d\\u0061ta\":\"b\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON: an object has two"),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"from\":1,\"seq\":01}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON"),
 	BAD(FRAMING_JSON, "{\"data\":\"\\ud800\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON: a string has an invalid escape (column "),
 	BAD(FRAMING_JSON, "{\"data\":\"a\"", 0, ERROR_MALFORMED, "record 1, line 1: the JSON value that begins here is incomplete"),
 	BAD(FRAMING_JSON, "{\"data\":\"a\"}\n{\"data\":\"b\"} x\n", 1, ERROR_MALFORMED, "record 2, line 2: not JSON"),
@@ -94,7 +97,7 @@ static void test_every_printed_object_is_read(void **state)
 	(void)state;
 	assert_int_equal(record_frame(FRAMING_JSON, TEXT("\xff"), &origin, &text), OK);
 	buffer_append(&text, TEXT("{\"index\":1,\"term\":1,\"proposer\":null,\"session\":2,\"data\":\"a\"}\n"));
-	buffer_append(&text, TEXT("{\"run\":1,\"produced\":1,\"seq\":0,\"data\":\"a\"}\n{\"stream\":\"s\",\"data\":\"a\"}\n"));
+	buffer_append(&text, TEXT("{\"run\":1,\"produced\":1,\"cursor\":\"1@a\",\"seq\":0,\"data\":\"a\"}\n{\"stream\":\"s\",\"data\":\"a\"}\n"));
 	assert_int_equal(read_all(reader, buffer_bytes(&text), 0, &list), OK);
 	assert_int_equal(list.count, 4);
 	list_fini(&list);

@@ -194,6 +194,9 @@ static bool matches(const struct criterion *criterion, const struct wildcard *wi
 		return begins_with(record, criterion->value) || begins_with(content, criterion->value);
 	if (criterion->kind == CRITERION_FIELD || criterion->kind == CRITERION_NOT_EQUAL)
 		return json_field_equals(content, criterion->path, criterion->value) == (criterion->kind == CRITERION_FIELD);
+	/* Without escapes, every value is a part of the record, so most records need no parsing. */
+	if (wildcard != NULL && !wildcard_may_be_in(wildcard, content) && !text_has(content, '\\'))
+		return false;
 	return matches_scalar(criterion, wildcard, content);
 }
 

@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "core/base/text.h"
 
 #define CHARACTER_SIZE_MAX 4
@@ -180,14 +181,48 @@ void wildcard_free(struct wildcard *wildcard)
 
 /* ---- matching ---- */
 
-bool wildcard_match(const struct wildcard *wildcard, struct bytes text)
+typedef uint8_t byte_vector __attribute__((vector_size(16)));
+
+static byte_vector find_byte(const uint8_t *text, uint8_t byte)
+{
+	byte_vector block;
+
+	memcpy(&block, text, sizeof block);
+	return (byte_vector)(block == byte);
+}
+
+/* Tests three bytes of the literal at 16 positions at once, which is several times as fast as memmem for short texts. */
+bool wildcard_may_be_in(const struct wildcard *wildcard, struct bytes text)
 {
 	const struct bytes literal = wildcard->literal;
+
+	if (literal.size == 0 || text.size < literal.size)
+		return literal.size == 0;
+	const size_t middle = literal.size / 2, last = literal.size - 1, positions = text.size - last;
+
+	if (positions < sizeof(byte_vector))
+		return memmem(text.data, text.size, literal.data, literal.size) != NULL;
+	for (size_t next = 0; next < positions; next += sizeof(byte_vector)) {
+		const uint8_t *at = text.data + u64_min(next, positions - sizeof(byte_vector));
+		byte_vector found = find_byte(at, literal.data[0]) & find_byte(at + middle, literal.data[middle]) &
+			find_byte(at + last, literal.data[last]);
+		uint64_t half[2];
+
+		memcpy(half, &found, sizeof half);
+		for (size_t i = 0; (half[0] | half[1]) != 0 && i < sizeof found; i++)
+			if (found[i] != 0 && memcmp(at + i, literal.data, literal.size) == 0)
+				return true;
+	}
+	return false;
+}
+
+bool wildcard_match(const struct wildcard *wildcard, struct bytes text)
+{
 	const uint64_t final = UINT64_C(1) << wildcard->elements % 64;
 	const size_t last = wildcard->words - 1;
 	uint64_t state[WORDS_MAX] = {1}, alive = 1;
 
-	if (literal.size > 0 && (text.size < literal.size || !memmem(text.data, text.size, literal.data, literal.size)))
+	if (!wildcard_may_be_in(wildcard, text))
 		return false;
 	while (text.size > 0 && alive != 0 && !(state[last] & wildcard->stars[last] & final)) {
 		uint32_t character = take_character(&text);

@@ -71,10 +71,28 @@ static void characters_are_utf8_and_may_be_nul(void **state)
 	assert_false(matches(bytes_of(longest, sizeof longest), bytes_of(longest, sizeof longest - 1)));
 }
 
+/* Exact allocations let a sanitizer see a read beyond the text. */
+static void a_literal_is_found_at_every_position(void **state)
+{
+	(void)state;
+	for (size_t size = 5; size < 60; size++) {
+		char *text = malloc(size);
+
+		for (size_t at = 0; at + 5 <= size; at++) {
+			memset(text, 'a', size);
+			text[at + 1] = 'b';
+			assert_true(matches(bytes_of_text("*abaaa*"), bytes_of(text, size)));
+			assert_false(matches(bytes_of_text("*ababa*"), bytes_of(text, size)));
+		}
+		free(text);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(random_patterns_agree_with_fnmatch),
+		cmocka_unit_test(a_literal_is_found_at_every_position),
 		cmocka_unit_test(characters_are_utf8_and_may_be_nul),
 	};
 

@@ -19,7 +19,7 @@
 #define RETRY_DELAY 100 /* msec */
 #define POLL_INTERVAL 1000 /* msec; a frozen replica reports no changes */
 #define OUTPUT_SIZE 16384 /* bytes of lines that are sent together */
-#define PAGE_PER_RECORD 256 /* bytes of the first page of a read with `count`; each further page is twice as large */
+#define PAGE_PER_RECORD 256 /* bytes of the first page; each further page is twice as large */
 
 struct read_task {
 	enum { READ_INFO, READ_WAITING, READ_RECORDS, READ_RETRY } phase;
@@ -256,10 +256,14 @@ static void finish(struct task *task, const struct read_task *read)
 static struct stream_query next_page(const struct task *task, struct read_task *read)
 {
 	const struct api_value *count = &task->request.member[API_COUNT];
+	uint64_t records = u64_min(read->range.end - read->range.first, MIB);
 
-	if (count->name)
-		read->page_size = u64_min(u64_max(2 * read->page_size, count->number * PAGE_PER_RECORD), MIB);
-	return stream_query_records(read->range.first, read->page_size);
+	if (count->name && task->request.selection.criteria == NULL)
+		records = u64_min(records, u64_min(count->number - read->sent, MIB) + (read->unchecked.offset > 0));
+	uint64_t wanted = count->name ? u64_min(count->number, records) : records;
+
+	read->page_size = u64_min(u64_max(2 * read->page_size, wanted * PAGE_PER_RECORD), MIB);
+	return stream_query_records(read->range.first, (struct page_limit){(uint32_t)read->page_size, (uint32_t)records});
 }
 
 static void step(struct task *task)
@@ -303,7 +307,10 @@ static void step(struct task *task)
 			query = next_page(task, read);
 		read->poll_at = msec_min(task_now(task) + POLL_INTERVAL, task_waits_until(task));
 		stream_query_encode(&query, &task->command);
-		task_query(task, SNAPSHOT_NONE);
+		/* The range is from a linearizable `info` at this member, and committed records do not change. */
+		task_call(task,
+			(struct client_request){.kind = REQUEST_QUERY,
+				.level = query.kind == STREAM_QUERY_RECORDS ? QUERY_LOCAL : QUERY_STRONG});
 	}
 }
 

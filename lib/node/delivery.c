@@ -183,6 +183,14 @@ void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills
 		leader_set_capabilities(delivery->producer, skills);
 }
 
+enum read_demand delivery_demand(const struct stream_delivery *delivery, uint64_t offset)
+{
+	enum read_demand demand = delivery->producer != NULL ? leader_read_demand(delivery->producer, offset) : DEMAND_NONE;
+
+	/* An open read would delay the next request for its offset until READ_TIMEOUT. */
+	return demand == DEMAND_NONE && number_table_get(&delivery->reads, offset) != NULL ? DEMAND_REPLAY : demand;
+}
+
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part)
 {
 	for (size_t i = delivery->reads.count; i-- > 0;) {
@@ -318,13 +326,15 @@ static void start_reads(struct stream_delivery *delivery, msec now)
 		uint64_t offset = delivery->reads.slot[i].key;
 		msec *due = delivery->reads.slot[i].value;
 
-		if (now >= *due && !leader_awaits_record(delivery->producer, offset)) {
-			memory_free(number_table_remove(&delivery->reads, offset));
-			continue;
-		}
 		if (now >= *due) {
+			enum read_demand demand = leader_read_demand(delivery->producer, offset);
+
+			if (demand == DEMAND_NONE) {
+				memory_free(number_table_remove(&delivery->reads, offset));
+				continue;
+			}
 			*due = now + READ_TIMEOUT;
-			delivery->options.ops->read(delivery->options.self, offset);
+			delivery->options.ops->read(delivery->options.self, offset, demand);
 		}
 		delivery->due = msec_min(delivery->due, *due);
 	}

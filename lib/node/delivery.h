@@ -16,7 +16,8 @@
 struct stream_delivery;
 
 struct delivery_ops {
-	void (*read)(void *self, uint64_t offset); /* answer with delivery_supply or delivery_on_damage */
+	/* Answer with delivery_supply or delivery_on_damage. */
+	void (*read)(void *self, uint64_t offset, enum read_demand demand);
 	void (*barrier)(void *self, uint64_t token); /* starts a linearizable read; answer with delivery_on_barrier */
 	/* Proposes the checkpoint, which applies only in this term and if the stored version is `expected` (0: none). */
 	void (*put_group)(void *self, const struct stored_group *group, uint64_t expected);
@@ -58,6 +59,8 @@ void delivery_require_groups(struct stream_delivery *delivery, msec now, bool is
 void delivery_set_capabilities(struct stream_delivery *delivery, uint64_t skills); /* see leader_set_capabilities */
 
 void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_span forms); /* see leader_set_forms */
+/* For a page that starts at this offset. With DEMAND_NONE, it need not be supplied. */
+enum read_demand delivery_demand(const struct stream_delivery *delivery, uint64_t offset);
 /* Takes the blob. A part without one is ignored, so readers wait at records that are damaged or not synced yet. */
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part);
 void delivery_on_damage(struct stream_delivery *delivery, msec now, struct range lost); /* no voter has these records */

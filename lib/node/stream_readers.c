@@ -5,6 +5,7 @@
  *      R2  A consumer learns the end of the stream only after a successful linearizable read, and after the events before it.
  *      R3  A new leader restores every consumer group before it accepts a consumer.
  *      R4  A checkpoint applies only in the term in which it was taken.
+ *      R5  A search gets small pages, so that the thread serves other stores between them. The disk reads one page ahead.
  */
 #include "node/stream_readers.h"
 
@@ -21,9 +22,11 @@ enum { TICKET_CHECKPOINT = STREAM_READERS_TICKETS, TICKET_BARRIERS };
 
 /* ---- requests of the delivery ---- */
 
-static void start_read(void *self, uint64_t offset)
+static void start_read(void *self, uint64_t offset, enum read_demand demand)
 {
-	stream_replica_read(((struct stream_readers *)self)->replica, offset);
+	const struct stream_readers *readers = self;
+
+	(demand == DEMAND_SEARCH ? stream_replica_search : stream_replica_read)(readers->replica, offset);
 }
 
 static void start_barrier(void *self, uint64_t token)
@@ -165,6 +168,13 @@ static void on_group(struct stream_readers *readers, msec now, struct bytes enco
 
 static void supply(struct stream_readers *readers, msec now, struct bytes page)
 {
+	struct range range = stream_page_range(page);
+	enum read_demand demand = delivery_demand(readers->delivery, range.first);
+
+	if (demand == DEMAND_NONE)
+		return;
+	if (demand == DEMAND_SEARCH)
+		stream_replica_search(readers->replica, range.end); /* R5 */
 	if (!deliver(readers, now, page, delivery_supply))
 		delivery_on_damage(readers->delivery, now, stream_page_range(stream_page_prefix(page, 0)));
 }

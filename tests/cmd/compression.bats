@@ -49,6 +49,12 @@ growth() {
 	gateway g
 	post 200 stream/orders/read '{"from":19998,"count":4}'
 	jq -r .data <<<"$reply" | cmp - <(lines 19999 20002)
+	post 200 stream/orders/read '{"from":19998,"count":5000}'
+	jq -r .data <<<"$reply" | cmp - <(lines 19999 24998)
+	consume --from begin --to end --where 'id~*0007' | cmp - <(lines 20007 10000 40007)
+	consume --from begin --to end --where 'text~*same*' | cmp - <(lines 12346 40010)
+	printf '%s\n' '{"text":"qu\u006frum"}' '{"quorum":1,"text":"other"}' | publish
+	[ "$(consume --from begin --to end --where 'text~*quorum*')" = '{"text":"qu\u006frum"}' ]
 }
 
 @test "the gateway compresses a batch unless the request forbids it, and resends a partly stored one" {

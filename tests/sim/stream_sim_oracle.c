@@ -337,7 +337,7 @@ static void run_clients(struct stream_world *world)
 		check_search_by_date(host);
 		world->cursor = u64_max(world->cursor, world->first);
 		if (host->serves && world->cursor < host->served_end && world->now % 50 == 0)
-			stream_replica_read(host->replica, world->cursor);
+			(world->now % 100 == 0 ? stream_replica_search : stream_replica_read)(host->replica, world->cursor);
 	}
 }
 

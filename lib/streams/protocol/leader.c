@@ -203,15 +203,25 @@ static uint64_t awaited_by(const struct subscription *subscription)
 	return subscription->asks ? subscription->unsent : UINT64_MAX;
 }
 
-bool leader_awaits_record(const struct producer *producer, uint64_t offset)
+static enum read_demand add_demand(enum read_demand demand, const struct criteria *criteria)
 {
-	for (size_t i = 0; i < producer->peekers.count; i++)
-		if (awaited_by(producer->peekers.slot[i].value) == offset)
-			return true;
+	return criteria == NULL || demand == DEMAND_REPLAY ? DEMAND_REPLAY : DEMAND_SEARCH;
+}
+
+enum read_demand leader_read_demand(const struct producer *producer, uint64_t offset)
+{
+	enum read_demand demand = DEMAND_NONE;
+
+	for (size_t i = 0; i < producer->peekers.count; i++) {
+		const struct subscription *subscription = producer->peekers.slot[i].value;
+
+		if (awaited_by(subscription) == offset)
+			demand = add_demand(demand, subscription->criteria);
+	}
 	LIST_EACH (node, &producer->crews)
 		if (crew_of(node)->asks && crew_of(node)->wanted == offset)
-			return true;
-	return false;
+			demand = add_demand(demand, crew_of(node)->account->criteria);
+	return demand;
 }
 
 void leader_report_damage(struct producer *producer, msec now, struct range lost, struct outbox *out)

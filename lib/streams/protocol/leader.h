@@ -41,7 +41,13 @@ msec leader_release_memory(struct producer *producer, msec now, struct outbox *o
 /* Call it before the records that a change concerns are written. */
 void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out);
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);
-bool leader_awaits_record(const struct producer *producer, uint64_t offset); /* its PRODUCER_WANTED still needs an answer */
+/* Which consumers still await the answer to a PRODUCER_WANTED. */
+enum read_demand {
+	DEMAND_NONE,
+	DEMAND_SEARCH, /* all of them have a filter, so no window limits how fast they read */
+	DEMAND_REPLAY
+};
+enum read_demand leader_read_demand(const struct producer *producer, uint64_t offset);
 /* Sends DAMAGED to the consumers that wait for one of these records. */
 void leader_report_damage(struct producer *producer, msec now, struct range lost, struct outbox *out);
 

@@ -30,17 +30,18 @@ msec stream_query_date(const struct stream_query *query)
 	return (msec)(bytes_get_be64(query->id.byte) & INT64_MAX / 2);
 }
 
-struct stream_query stream_query_records(uint64_t offset, uint64_t size)
+struct stream_query stream_query_records(uint64_t offset, struct page_limit limit)
 {
 	struct stream_query query = {.kind = STREAM_QUERY_RECORDS, .number = offset};
 
-	bytes_put_be64(query.id.byte + 8, size);
+	bytes_put_be32(query.id.byte + 8, limit.records);
+	bytes_put_be32(query.id.byte + 12, limit.size);
 	return query;
 }
 
-uint64_t stream_query_page_size(const struct stream_query *query)
+struct page_limit stream_query_page_limit(const struct stream_query *query)
 {
-	return bytes_get_be64(query->id.byte + 8);
+	return (struct page_limit){.size = bytes_get_be32(query->id.byte + 12), .records = bytes_get_be32(query->id.byte + 8)};
 }
 
 void stream_query_encode(const struct stream_query *query, struct buffer *out)

@@ -38,6 +38,12 @@ struct stream_query {
 	uint64_t number;
 };
 
+/* How much of a page a reader needs. 0 selects the usual size, or any number of records. */
+struct page_limit {
+	uint32_t size; /* plain bytes; the first batch may exceed it */
+	uint32_t records;
+};
+
 /* Whether a replica accepts records. */
 enum stream_intake { STREAM_IS_STARTING, STREAM_IS_OPEN, STREAM_IS_FULL, STREAM_IS_RESTORING };
 
@@ -64,9 +70,8 @@ struct stream_query stream_query_offset_at(msec age, msec date); /* date: since 
 struct stream_query stream_query_start_at(msec age, msec date);
 bool stream_query_is_for_reader(const struct stream_query *query);
 msec stream_query_date(const struct stream_query *query); /* of such a query */
-/* size: the plain bytes that suffice for the client; 0: as many as usual. Version 0.7 ignores it. */
-struct stream_query stream_query_records(uint64_t offset, uint64_t size);
-uint64_t stream_query_page_size(const struct stream_query *query); /* of such a query */
+struct stream_query stream_query_records(uint64_t offset, struct page_limit limit); /* version 0.7 ignores the limit */
+struct page_limit stream_query_page_limit(const struct stream_query *query); /* of such a query */
 void stream_query_encode(const struct stream_query *query, struct buffer *out);
 MUST_CHECK enum error stream_query_decode(struct bytes encoded, struct stream_query *out);
 bool stream_query_needs_read(struct bytes encoded);

@@ -502,7 +502,7 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 			&(struct record_fetch){.done = id_equal(&query->id, &STREAM_QUERY_AS_STORED) ? finish_query
 												     : finish_plain_query,
 				.offset = query->number,
-				.sufficient = u64_min(stream_query_page_size(query), MIB),
+				.limit = stream_query_page_limit(query),
 				.ticket = ticket});
 		return;
 	}
@@ -626,6 +626,12 @@ bool stream_replica_next_event(struct stream_replica *replica, struct stream_eve
 void stream_replica_read(struct stream_replica *replica, uint64_t offset)
 {
 	stream_fetch_start(replica, &(struct record_fetch){.done = finish_read, .offset = offset});
+}
+
+void stream_replica_search(struct stream_replica *replica, uint64_t offset)
+{
+	stream_fetch_start_now(replica,
+		&(struct record_fetch){.done = finish_read, .offset = offset, .limit.size = STREAM_SEARCH_PAGE});
 }
 
 struct backlog_size stream_replica_measure(const struct stream_replica *replica, msec now, uint64_t offset)

@@ -16,6 +16,7 @@
 
 #define STREAM_REPLICA_TICKET 1 /* of the replica's own proposals */
 #define STREAM_UNSYNCED_MAX (64u * MIB) /* bytes in the backlog from which the replica accepts no entries, unless full */
+#define STREAM_SEARCH_PAGE (200u * KIB) /* plain bytes; three full batches of a publisher */
 
 struct stream_replica;
 
@@ -67,6 +68,8 @@ bool stream_replica_next_event(struct stream_replica *replica, struct stream_eve
 void stream_replica_reply(struct stream_replica *replica, msec now, uint64_t request, struct bytes reply);
 /* Requests a committed record. No event follows if it was deleted, or if no replica that is up has it. */
 void stream_replica_read(struct stream_replica *replica, uint64_t offset);
+/* The same with a page of STREAM_SEARCH_PAGE. The disk starts at once, so it can read while the caller filters another page. */
+void stream_replica_search(struct stream_replica *replica, uint64_t offset);
 /* See STREAM_QUERY_OFFSET_AT. date: 0 for none. With a date, the result can be STREAM_OFFSET_UNKNOWN. */
 uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age, msec date);
 /* The same for a reader, which must learn of deleted records; see time_gap.h. */

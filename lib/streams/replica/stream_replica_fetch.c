@@ -13,7 +13,7 @@
 #include "streams/replica/stream_replica_internal.h"
 
 #define CONNECT_WITHIN 5000 /* msec after a start, in which running standbys have usually connected */
-#define FETCHES_MAX 64 /* beyond these, requests of peers and clients are refused */
+#define FETCHES_MAX 256 /* beyond these, requests of peers and clients are refused */
 #define READ_COPIES 2 /* of a page, while it is read */
 #define PAGES_IN_TRANSIT 4 /* bulk pages shrink until this many fit in the queue of the account */
 
@@ -66,6 +66,8 @@ static bool set_page(struct record_fetch *fetch, struct bytes page, uint64_t end
 	struct range range = stream_page_range(page);
 
 	ASSERT(range.first <= fetch->offset && fetch->offset < range.end && fetch->page.size == 0);
+	if (fetch->limit.records > 0)
+		end = u64_min(end, fetch->offset + fetch->limit.records);
 	if (!stream_page_clip(page, (struct range){fetch->offset, end}, &fetch->page) && fetch->page.size == 0)
 		return false;
 	fetch->page.size = stream_page_prefix(buffer_bytes(&fetch->page), fetch->size).size;
@@ -296,20 +298,38 @@ static void advance(struct stream_replica *replica, struct record_fetch *fetch)
 	}
 }
 
-void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request)
+static struct record_fetch *find_or_add(struct stream_replica *replica, const struct record_fetch *request)
 {
-	LIST_EACH_OF (const struct record_fetch, open, link, &replica->fetches) {
+	LIST_EACH_OF (struct record_fetch, open, link, &replica->fetches) {
 		if (open->done == request->done && open->offset == request->offset && open->ticket == request->ticket &&
 			id_equal(&open->requester, &request->requester))
-			return;
+			return open;
 	}
 	struct record_fetch *fetch = memory_copy(request, sizeof *request);
 
 	fetch->end = fetch->offset;
-	fetch->size = fetch->sufficient > 0 ? fetch->sufficient : u64_max(fetch->size, fetch->is_paced ? COPY_PACE_PAGE : MIB);
+	if (fetch->limit.size > 0)
+		fetch->size = u64_min(fetch->limit.size, MIB);
+	else
+		fetch->size = u64_max(fetch->size, fetch->is_paced ? COPY_PACE_PAGE : MIB);
 	list_append(&replica->fetches, &fetch->link);
 	replica->fetch_count++;
 	replica->needs_turn = true;
+	return fetch;
+}
+
+void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request)
+{
+	(void)find_or_add(replica, request);
+}
+
+void stream_fetch_start_now(struct stream_replica *replica, const struct record_fetch *request)
+{
+	struct record_fetch *fetch = find_or_add(replica, request);
+
+	if (fetch->phase == FETCH_IS_NEW && fetch->offset >= replica->retained.first &&
+		fetch->offset < disk_for(replica, fetch).synced)
+		look_here(replica, fetch);
 }
 
 bool stream_fetch_has_room(const struct stream_replica *replica)

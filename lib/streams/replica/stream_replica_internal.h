@@ -19,6 +19,7 @@
 #include "consensus/member/group_annex.h"
 #include "streams/replica/copy_pace.h"
 #include "streams/replica/stream_peer_wire.h"
+#include "streams/replica/stream_query.h"
 #include "streams/replica/stream_replica.h"
 #include "streams/replica/stream_request.h"
 
@@ -42,7 +43,7 @@ struct record_fetch {
 	void (*done)(struct stream_replica *replica, const struct record_fetch *fetch);
 	uint64_t offset;
 	size_t size; /* the most plain bytes to return; raised to 1 MiB, or to COPY_PACE_PAGE if is_paced */
-	size_t sufficient; /* replaces `size`, for a client that wants few records; 0: no such client */
+	struct page_limit limit; /* for a reader that needs less; its size replaces `size`, up to 1 MiB */
 	bool is_paced;
 	bool is_local; /* no other replica is asked */
 	bool is_in_tail; /* it reads the hidden tail of the journal */
@@ -217,6 +218,7 @@ bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t ter
 
 /* stream_replica_fetch.c */
 void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request); /* ignores a duplicate */
+void stream_fetch_start_now(struct stream_replica *replica, const struct record_fetch *request); /* also begins its disk read */
 size_t stream_fetch_bulk_size(const struct stream_replica *replica); /* bytes of a page for a background job */
 bool stream_fetch_has_room(const struct stream_replica *replica); /* for requests of peers and clients */
 void stream_fetch_on_message(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message);

@@ -37,6 +37,7 @@ static struct {
 	size_t record_size; /* of the records on disk */
 	bool holds_records; /* the reader acknowledges nothing */
 	uint64_t payloads; /* what the gauge of the leader reports */
+	size_t reads[DEMAND_REPLAY + 1];
 } rig;
 
 /* Every byte of a record is its offset. */
@@ -50,8 +51,10 @@ static struct blob *read_record(uint64_t offset)
 	return blob;
 }
 
-static void on_read(void *self, uint64_t offset)
+static void on_read(void *self, uint64_t offset, enum read_demand demand)
 {
+	assert_int_not_equal(demand, DEMAND_NONE);
+	rig.reads[demand]++;
 	*(uint64_t *)queue_put(&((struct test_replica *)self)->reads, sizeof offset) = offset;
 }
 
@@ -266,6 +269,25 @@ static void a_plain_consumer_starts_at_the_end_and_follows_elections(void **stat
 	run(500);
 	expect(20, 22);
 	assert_int_equal(rig.marked + world_stream_facts(rig.world, READER, CONSUMER_GAP), 0);
+}
+
+static void only_consumers_with_a_filter_get_the_small_pages_of_a_search(void **state)
+{
+	struct buffer criteria = {0};
+
+	(void)state;
+	assert_int_equal(criteria_encode(&(struct criterion){CRITERION_PREFIX, .value = bytes_of("\7", 1)}, 1, &criteria), OK);
+	consume((struct consumer_options){.from.kind = ORIGIN_RECORD, .criteria = buffer_bytes(&criteria)});
+	run(1000);
+	expect(7, 8);
+	assert_int_equal(rig.reads[DEMAND_SEARCH], 10);
+	assert_int_equal(rig.reads[DEMAND_REPLAY], 0);
+	assert_int_equal(delivery_demand(rig.replica[FIRST].delivery, 0), DEMAND_NONE);
+	consume((struct consumer_options){.from.kind = ORIGIN_RECORD});
+	run(1000);
+	expect(0, 10);
+	assert_int_equal(rig.reads[DEMAND_REPLAY], 10);
+	buffer_fini(&criteria);
 }
 
 static void a_leader_without_a_quorum_does_not_decide_the_end(void **state)
@@ -809,6 +831,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_plain_consumer_starts_at_the_end_and_follows_elections),
+		TEST(only_consumers_with_a_filter_get_the_small_pages_of_a_search),
 		TEST(a_leader_without_a_quorum_does_not_decide_the_end),
 		TEST(a_plain_consumer_waits_at_damage_until_a_repair_or_a_trim),
 		TEST(a_group_waits_at_damage_until_a_repair_or_a_trim),

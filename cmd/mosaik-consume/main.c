@@ -31,6 +31,7 @@
 #define ANSWER_WITHIN 3000         /* msec for the sources to confirm that they have no record */
 #define FIRST_IDLE_MIN 500         /* msec that even a shorter --idle allows for finding the producers */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */
+#define FEW_RECORDS 100            /* of --last, for which a connection with large packets is not worth its handshake */
 #define READER_POLL 5              /* msec; no event tells a writer that its pipe has become empty */
 
 static void on_output(void *self)
@@ -828,7 +829,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	options.producers = rule_of(&consume->rule);
 	options.criteria = buffer_bytes(&consume->criteria);
 	session_open(&consume->session, &(struct session_options){.common = &settings->common, .program = &program,
-		.self = consume, .record_max = settings->max_record});
+		.self = consume, .record_max = settings->max_record, .shares = settings->last > 0 && settings->last <= FEW_RECORDS});
 	consume->last_record_at = consume->session.started_at + msec_max(0, FIRST_IDLE_MIN - settings->idle);
 	consume->output = output_open(runtime_loop(consume->session.runtime), STDOUT_FILENO, on_output, consume);
 	output_require_name(consume->output);

@@ -414,7 +414,9 @@ void exchange_neighbour_up(struct exchange *exchange, msec now, const struct id 
 	neighbour = memory_new(sizeof(*neighbour));
 	neighbour->due_at = MSEC_NEVER;
 	id_table_put(&exchange->neighbours, peer, neighbour);
-	if (exchange->pace == EXCHANGE_PACE_OVERLOADED && exchange->counters.completed > 0)
+	if (exchange->counters.completed == 0 && exchange->neighbours.count == 1)
+		set_due(exchange, neighbour, exchange->now);   /* a new node needs the catalog before it can do anything */
+	else if (exchange->pace == EXCHANGE_PACE_OVERLOADED && exchange->counters.completed > 0)
 		exchange_hurry(exchange, now);
 	else
 		set_due(exchange, neighbour, exchange->now + (we_are_smaller ? EXCHANGE_FIRST : EXCHANGE_SECOND));

@@ -8,17 +8,19 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/backup/backup_check.h"
 #include "client/backup/backup_stream.h"
+#include "cmd/mosaik-backup/mapping.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
 
 #define READ_SIZE (1u << 20)
+#define IN_MEMORY_MAX (16u << 20)   /* bytes of a piped backup that need no temporary file */
 #define START_SIZE 64   /* bytes that suffice to recognise a backup */
 
 static _Noreturn void refuse(const char *name, enum error error)
@@ -48,20 +50,12 @@ static void read_up_to(int fd, const char *name, size_t size, struct buffer *fil
 	}
 }
 
-/* A stream can be larger than the memory. */
 static bool map_file(int fd, struct backup_input *input)
 {
 	struct stat about;
 
-	if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode) || lseek(fd, 0, SEEK_CUR) != (off_t)input->file.size)
-		return false;
-	void *mapping = mmap(NULL, (size_t)about.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
-
-	if (mapping == MAP_FAILED)
-		return false;
-	input->mapping = mapping;
-	input->mapped = (size_t)about.st_size;
-	return true;
+	return fstat(fd, &about) == 0 && S_ISREG(about.st_mode) && lseek(fd, 0, SEEK_CUR) == (off_t)input->file.size &&
+		mapping_open(fd, (size_t)about.st_size, &input->mapping);
 }
 
 /* Maps a temporary copy of a pipe. The default directory is not /tmp, which is often in memory. */
@@ -85,6 +79,7 @@ static void map_copy(int fd, const char *name, struct backup_input *input)
 		fail(EXIT_IO, "backup", NULL, "cannot copy '%s' to a temporary file in '%s': %s; set TMPDIR, or name a file",
 			name, directory, strerror(error));
 	close(copy);
+	buffer_fini(&input->file);
 }
 
 /* Also counts the records of a stream. */
@@ -92,12 +87,12 @@ static bool check_content(struct backup_store *store)
 {
 	struct saved_stream stream;
 	struct state state;
-	bool is_stream = store->shape.kind == BACKUP_STREAM;
 
-	if ((is_stream ? backup_stream_read(store->content, &stream, &state) : backup_load(store, &state)) != OK)
+	if (store->shape.kind != BACKUP_STREAM)
+		return backup_check_collection(store);
+	if (backup_stream_read(store, &stream, &state) != OK)
 		return false;
-	if (is_stream)
-		store->entries = stream.records.end - stream.records.first;
+	store->entries = stream.records.end - stream.records.first;
 	state.ops->free(state.self);
 	return true;
 }
@@ -108,16 +103,16 @@ static void read_backup(int fd, const char *name, struct backup_input *input)
 	enum error error;
 
 	read_up_to(fd, name, START_SIZE, &input->file);
-	error = backup_open(buffer_bytes(&input->file), &input->backup);
+	error = backup_open(buffer_bytes(&input->file), NULL, &input->backup);
 	if (error == ERROR_MALFORMED || error == ERROR_NEWER_RELEASE)
 		refuse(name, error);
 	backup_fini(&input->backup);
-	if (!map_file(fd, input) && backup_may_have_streams(buffer_bytes(&input->file)))
+	if (!map_file(fd, input))
+		read_up_to(fd, name, IN_MEMORY_MAX, &input->file);
+	if (input->file.size == IN_MEMORY_MAX)
 		map_copy(fd, name, input);
-	if (!input->mapping)
-		read_up_to(fd, name, SIZE_MAX, &input->file);
-	error = backup_open(input->mapping ? bytes_of(input->mapping, input->mapped) : buffer_bytes(&input->file),
-		&input->backup);
+	error = input->mapping.file.size > 0 ? backup_open(input->mapping.file, &input->mapping, &input->backup)
+					     : backup_open(buffer_bytes(&input->file), NULL, &input->backup);
 	if (error != OK)
 		refuse(name, error);
 }
@@ -148,6 +143,5 @@ void backup_input_close(struct backup_input *input)
 {
 	backup_fini(&input->backup);
 	buffer_fini(&input->file);
-	if (input->mapping)
-		munmap(input->mapping, input->mapped);
+	mapping_close(&input->mapping);
 }

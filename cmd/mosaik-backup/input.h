@@ -1,5 +1,5 @@
 /*
- * input.h - a backup file, mapped or read into memory, and verified.
+ * input.h - a backup file, verified. It is mapped, unless it is small and comes from a pipe.
  */
 #ifndef BACKUP_INPUT_H
 #define BACKUP_INPUT_H
@@ -8,8 +8,7 @@
 
 struct backup_input {
 	struct buffer file;
-	void *mapping; /* of a regular file, in place of `file`; NULL: none */
-	size_t mapped;
+	struct backup_pager mapping; /* in place of `file`, unless it is empty */
 	struct backup backup;   /* borrows from one of them */
 };
 

@@ -14,11 +14,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/backup/backup_save.h"
+#include "cmd/mosaik-backup/mapping.h"
 #include "core/base/memory.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/printed.h"
@@ -160,14 +160,14 @@ int backup_output_write(struct backup_output *output, struct remote *remote, str
 	return status;
 }
 
-/* Returns whether `saved` can take the place of the backup in `file`. */
-static bool supersedes(const struct backup_output *output, const struct backup *saved, struct bytes file)
+/* Returns whether `saved` can take the place of the mapped backup. */
+static bool supersedes(const struct backup_output *output, const struct backup *saved, struct backup_pager *mapping)
 {
 	static const char *const reasons[] = {[BACKUP_LOSS_MISSING] = "is missing from the new backup",
 		[BACKUP_LOSS_OTHER_HISTORY] = "now has another history, as after it was deployed again or recovered",
 		[BACKUP_LOSS_EARLIER_VERSION] = "is now at an earlier version"};
 	struct backup earlier = {0};
-	enum error error = backup_open(file, &earlier);
+	enum error error = backup_open(mapping->file, mapping, &earlier);
 	bool is_safe = error != ERROR_NEWER_RELEASE;
 
 	if (error == ERROR_NEWER_RELEASE)
@@ -200,14 +200,13 @@ int backup_output_compare(const struct backup_output *output, const struct backu
 	if (fstat(fd, &about) != 0) {
 		status = report_failure(output);
 	} else if (about.st_size > 0) {
-		size_t size = (size_t)about.st_size;
-		void *file = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0);
+		struct backup_pager mapping;
 
-		if (file == MAP_FAILED) {
+		if (!mapping_open(fd, (size_t)about.st_size, &mapping)) {
 			status = report_failure(output);
 		} else {
-			status = supersedes(output, saved, bytes_of(file, size)) ? EXIT_YES : EXIT_DATA;
-			munmap(file, size);
+			status = supersedes(output, saved, &mapping) ? EXIT_YES : EXIT_DATA;
+			mapping_close(&mapping);
 		}
 	}
 	close(fd);
@@ -244,10 +243,10 @@ int backup_output_commit(struct backup_output *output, bool lacks_stores)
 	return fsync(output->directory) == 0 || errno == EINVAL ? EXIT_YES : report_failure(output);
 }
 
-static bool is_obsolete(struct bytes file, const struct backup *saved)
+static bool is_obsolete(struct backup_pager *mapping, const struct backup *saved)
 {
 	struct backup earlier = {0};
-	bool obsolete = backup_open(file, &earlier) == OK;
+	bool obsolete = backup_open(mapping->file, mapping, &earlier) == OK;
 
 	for (size_t i = 0; i < earlier.count; i++)
 		obsolete &= backup_save_loss(&earlier.store[i], saved) == BACKUP_LOSS_NONE;
@@ -258,7 +257,7 @@ static bool is_obsolete(struct bytes file, const struct backup *saved)
 void backup_output_remove_partial(const struct backup_output *output, const struct backup *saved)
 {
 	char name[sizeof output->name + sizeof PARTIAL];
-	void *file = MAP_FAILED;
+	struct backup_pager mapping;
 	struct stat about;
 	int fd;
 
@@ -266,16 +265,16 @@ void backup_output_remove_partial(const struct backup_output *output, const stru
 	fd = output->fd < 0 ? -1 : openat(output->directory, name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
 		return;
-	if (fstat(fd, &about) == 0 && S_ISREG(about.st_mode))
-		file = mmap(NULL, (size_t)about.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+	bool is_mapped = fstat(fd, &about) == 0 && S_ISREG(about.st_mode) && mapping_open(fd, (size_t)about.st_size, &mapping);
+
 	close(fd);
-	if (file == MAP_FAILED)
+	if (!is_mapped)
 		return;
-	if (!is_obsolete(bytes_of(file, (size_t)about.st_size), saved))
+	if (!is_obsolete(&mapping, saved))
 		warn("the earlier '%s' is kept, because it has data that is not in the new backup", name);
 	else if (unlinkat(output->directory, name, 0) != 0)
 		warn("cannot remove the earlier '%s': %s", name, strerror(errno));
-	munmap(file, (size_t)about.st_size);
+	mapping_close(&mapping);
 }
 
 void backup_output_free(struct backup_output *output)

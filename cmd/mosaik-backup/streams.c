@@ -207,7 +207,7 @@ int streams_plan(const struct backup_settings *settings, const struct backup_sto
 	struct store_link link = {.wanted = restoring};
 	struct stream_info info = {0};
 	struct state state;
-	enum error error = backup_stream_read(saved->content, &plan->stream, &state);
+	enum error error = backup_stream_read(saved, &plan->stream, &state);
 	int status = EXIT_YES;
 
 	ASSERT(error == OK);

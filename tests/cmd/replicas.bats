@@ -216,8 +216,6 @@ has_all_alone() { # N FILE
 	[[ $output == *"error[not-empty]"*"--into NAME"*"'mosaik stream destroy orders --force'"*'Delete a store'* ]]
 	end TERM 1
 	replica 2
-	run -74 env TMPDIR=absent mosaik-backup list - < <(cat all.mosaik)
-	[[ $output == *"temporary file in 'absent'"* ]]
 	run -0 backup restore - stream:orders < <(cat all.mosaik)
 	[[ $output == *"new run at offset 12"* ]]
 	publish --data copy </dev/null

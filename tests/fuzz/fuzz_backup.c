@@ -3,19 +3,35 @@
  *
  * A fuzzer cannot guess hashes, so the input is also tried with a correct file hash, and as the content of a store.
  */
+#include "client/backup/backup_check.h"
 #include "client/backup/backup_stream.h"
 #include "core/base/check.h"
+#include "stores/collections/sequence.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void read_stream(struct bytes content)
+static void read_stream(const struct backup_store *store)
 {
 	struct saved_stream stream;
 	struct state state;
 
-	if (backup_stream_read(content, &stream, &state) != OK)
+	if (backup_stream_read(store, &stream, &state) != OK)
 		return;
 	ASSERT(stream.records.first <= stream.records.end && stream.records.end == stream_state_summary(&state)->extents.next);
+	state.ops->free(state.self);
+}
+
+/* The check in windows may refuse forms that only snapshots have, but must not accept an invalid collection. */
+static void read_collection(const struct backup_store *store)
+{
+	struct state state = collection_new(&store->shape);
+	bool is_accepted = backup_check_collection(store), is_valid = true;
+
+	for (struct bytes rest = store->content, item; is_valid && sequence_next(&rest, &item);)
+		is_valid = state.ops->restore(state.self, item) == OK;
+	ASSERT(is_valid || !is_accepted);
+	if (is_valid)
+		collection_check(&state);
 	state.ops->free(state.self);
 }
 
@@ -23,17 +39,14 @@ static void read_stream(struct bytes content)
 static size_t read_file(struct bytes file)
 {
 	struct backup backup;
-	struct state state;
 	size_t count;
 
-	if (backup_open(file, &backup) != OK)
+	if (backup_open(file, NULL, &backup) != OK)
 		return 0;
 	for (count = 0; count < backup.count; count++) {
-		read_stream(backup.store[count].content);
-		if (backup.store[count].shape.kind == BACKUP_STREAM || backup_load(&backup.store[count], &state) != OK)
-			continue;
-		collection_check(&state);
-		state.ops->free(state.self);
+		read_stream(&backup.store[count]);
+		if (backup.store[count].shape.kind != BACKUP_STREAM)
+			read_collection(&backup.store[count]);
 	}
 	backup_fini(&backup);
 	return count;

@@ -88,6 +88,7 @@ static bool read_content(struct bytes *rest, struct backup_store *store)
 		if (!sequence_next(rest, &item))
 			return false;
 		store->entries += is_entry(item);
+		backup_pager_count(store->pager, item.size);
 	}
 	store->content = bytes_of(start.data, start.size - rest->size);
 	return rest->size > 0;
@@ -104,13 +105,13 @@ static bool read_settings(struct backup_store *section)
 		store_settings_invalid(&section->settings, backup_kind_name(section->shape.kind)) == 0;
 }
 
-static bool read_sections(struct bytes rest, struct backup *backup)
+static bool read_sections(struct bytes rest, struct backup_pager *pager, struct backup *backup)
 {
 	struct backup_store abandoned = {0}; /* the preceding section, if it is one */
 	size_t capacity = 0;
 
 	while (!skip_mark(&rest, MARK_END)) {
-		struct backup_store store = {0};
+		struct backup_store store = {.pager = pager};
 		struct bytes header;
 
 		if (!sequence_next(&rest, &header) || !read_header(header, &store) || !read_content(&rest, &store))
@@ -124,7 +125,7 @@ static bool read_sections(struct bytes rest, struct backup *backup)
 		if (id_equal(&abandoned.id, &store.id) && abandoned.shape.kind == store.shape.kind)
 			store.settings = abandoned.settings;
 		abandoned = (struct backup_store){0};
-		store.hash = id_hash(store.content);
+		store.hash = backup_pager_hash(pager, store.content);
 		if (!skip_mark(&rest, MARK_END) || !skip_prefix(&rest, bytes_of(store.hash.byte, ID_SIZE)) ||
 			backup->count == BACKUP_STORES_MAX)
 			return false;
@@ -132,11 +133,6 @@ static bool read_sections(struct bytes rest, struct backup *backup)
 		backup->store[backup->count++] = store;
 	}
 	return rest.size == 0;
-}
-
-bool backup_may_have_streams(struct bytes start)
-{
-	return text_skip(&start, STREAMS_LINE);
 }
 
 bool backup_is_first_line(struct bytes line)
@@ -158,7 +154,7 @@ static enum error judge_first_line(struct bytes file)
 	return ERROR_NEWER_RELEASE;
 }
 
-enum error backup_open(struct bytes file, struct backup *out)
+enum error backup_open(struct bytes file, struct backup_pager *pager, struct backup *out)
 {
 	struct backup backup = {0};
 	struct bytes rest = file;
@@ -169,8 +165,8 @@ enum error backup_open(struct bytes file, struct backup *out)
 	if (rest.size < ID_SIZE)
 		return ERROR_BAD_SIGNATURE;
 	rest.size -= ID_SIZE;
-	hash = id_hash(bytes_of(file.data, file.size - ID_SIZE));
-	if (memcmp(hash.byte, rest.data + rest.size, ID_SIZE) != 0 || !read_sections(rest, &backup)) {
+	hash = backup_pager_hash(pager, bytes_of(file.data, file.size - ID_SIZE));
+	if (memcmp(hash.byte, rest.data + rest.size, ID_SIZE) != 0 || !read_sections(rest, pager, &backup)) {
 		backup_fini(&backup);
 		return ERROR_BAD_SIGNATURE;
 	}
@@ -190,21 +186,6 @@ const struct backup_store *backup_find(const struct backup *backup, const struct
 		if (id_equal(&backup->store[i].id, id))
 			return &backup->store[i];
 	return NULL;
-}
-
-enum error backup_load(const struct backup_store *store, struct state *out)
-{
-	struct state state = collection_new(&store->shape);
-	struct bytes rest = store->content, item;
-
-	while (rest.size > 0) {
-		if (!sequence_next(&rest, &item) || state.ops->restore(state.self, item) != OK) {
-			state.ops->free(state.self);
-			return ERROR_MALFORMED;
-		}
-	}
-	*out = state;
-	return OK;
 }
 
 /* ---- writing ---- */

@@ -19,6 +19,7 @@
 #define BACKUP_BACKUP_FILE_H
 
 #include "client/backup/backup_kind.h"
+#include "client/backup/backup_pager.h"
 #include "consensus/state/store_settings.h"
 
 #define BACKUP_NAME_MAX 255      /* bytes of a store's name */
@@ -37,6 +38,7 @@ struct backup_store {
 	/* Set by the reader. */
 	uint64_t entries;       /* without the items for leases and TTLs; 0 for a stream */
 	struct bytes content;   /* borrowed from the file */
+	struct backup_pager *pager;   /* of the file; may be NULL */
 	struct id hash;         /* BLAKE3 of `content` */
 };
 
@@ -53,18 +55,15 @@ struct backup {
 };
 
 /*
- * Verifies all checksums and indexes the sections. `file` must outlive *out. ERROR_MALFORMED: not a backup.
- * ERROR_NEWER_RELEASE: a later version wrote it. ERROR_BAD_SIGNATURE: truncated or damaged.
+ * Verifies all checksums and indexes the sections. `file` and `pager` must outlive *out.
+ * ERROR_MALFORMED: not a backup. ERROR_NEWER_RELEASE: a later version wrote it. ERROR_BAD_SIGNATURE: truncated or damaged.
  */
-MUST_CHECK enum error backup_open(struct bytes file, struct backup *out);
+MUST_CHECK enum error backup_open(struct bytes file, struct backup_pager *pager, struct backup *out);
 void backup_fini(struct backup *backup);
 /* Whether a backup of any version begins with this line, which has no line feed. */
 bool backup_is_first_line(struct bytes line);
-bool backup_may_have_streams(struct bytes start); /* start: at least the first line */
 /* Returns the store that was saved with this id, or NULL. */
 const struct backup_store *backup_find(const struct backup *backup, const struct id *id);
-/* Builds the collection that a store other than a stream holds; the caller frees it. ERROR_MALFORMED: an item is invalid. */
-MUST_CHECK enum error backup_load(const struct backup_store *store, struct state *out);
 
 /* ---- writing ---- */
 

@@ -22,6 +22,7 @@ static void next_command(struct backup_restore *restore)
 		restore->step = RESTORE_STEP_PART;
 		staging_part(&restore->command, &restore->upload, bytes_of(restore->unsent.data, size));
 		restore->unsent = bytes_of(restore->unsent.data + size, restore->unsent.size - size);
+		backup_pager_count(restore->pager, size);
 	} else {
 		restore->step = RESTORE_STEP_COMMIT;
 		staging_commit(&restore->command, &restore->upload);
@@ -67,6 +68,7 @@ void backup_restore_init(struct backup_restore *restore, const struct backup_sto
 {
 	*restore = (struct backup_restore){.kind = store->shape.kind,
 		.unsent = store->content,
+		.pager = store->pager,
 		.upload = {.id = *id},
 		.give_up_at = MSEC_NEVER};
 	staging_begin(&restore->command, &restore->upload);

@@ -37,6 +37,7 @@ struct backup_restore {
 	/* Private. */
 	enum collection_kind kind;
 	struct bytes unsent;
+	struct backup_pager *pager;
 	struct staging_upload upload;
 	msec give_up_at; /* MSEC_NEVER: the command has not failed yet */
 };

@@ -7,7 +7,7 @@
 
 #define LOG_MAX (16u * MIB) /* bytes in the Raft log between two snapshots */
 
-static bool next_page(struct bytes *rest, struct bytes *page)
+static bool next_page(struct backup_pager *pager, struct bytes *rest, struct bytes *page)
 {
 	struct bytes after = *rest, item;
 
@@ -15,6 +15,7 @@ static bool next_page(struct bytes *rest, struct bytes *page)
 		return false;
 	*page = bytes_of(item.data + 1, item.size - 1);
 	*rest = after;
+	backup_pager_count(pager, item.size);
 	return true;
 }
 
@@ -26,7 +27,7 @@ static bool read_pages(struct bytes rest, const struct stream_extents *extents, 
 
 	saved->pages = rest;
 	saved->records = (struct range){extents->first, extents->first};
-	for (struct bytes from = rest; next_page(&rest, &page); from = rest) {
+	for (struct bytes from = rest; next_page(saved->pager, &rest, &page); from = rest) {
 		if (!stream_page_is_valid(page) || !stream_page_decompress(page, NULL))
 			return false;
 		struct range range = stream_page_range(page);
@@ -42,9 +43,10 @@ static bool read_pages(struct bytes rest, const struct stream_extents *extents, 
 	return rest.size == 0 && saved->records.end == extents->next;
 }
 
-enum error backup_stream_read(struct bytes content, struct saved_stream *out, struct state *state)
+enum error backup_stream_read(const struct backup_store *store, struct saved_stream *out, struct state *state)
 {
-	struct saved_stream saved = {.items = {content.data, 0}};
+	const struct bytes content = store->content;
+	struct saved_stream saved = {.items = {content.data, 0}, .pager = store->pager};
 	struct state loaded = stream_state_new();
 	struct bytes rest = content, item;
 
@@ -268,7 +270,7 @@ struct restore_forecast backup_stream_forecast(const struct saved_stream *saved,
 	struct stream_batch batch;
 	struct buffer room = {0};
 
-	while (next_page(&rest, &page)) {
+	while (next_page(saved->pager, &rest, &page)) {
 		while (stream_batch_next(&page, &batch)) {
 			compress_if_plain(&batch, &room);
 			stream_extents_append(&extents, &batch, retention);
@@ -307,7 +309,7 @@ enum stream_restore_step backup_stream_restore_result(struct stream_restore *res
 		return STREAM_RESTORE_CONTINUES;
 	if (result.kind != STREAM_APPLIED)
 		return restore->kind == STREAM_RESTORE_BEGIN ? STREAM_RESTORE_NOT_EMPTY : STREAM_RESTORE_FAILED;
-	while (restore->page.size == 0 && next_page(&unsent->pages, &restore->page))
+	while (restore->page.size == 0 && next_page(unsent->pager, &unsent->pages, &restore->page))
 		if (stream_page_range(restore->page).end <= result.next)
 			restore->page.size = 0; /* an earlier attempt has restored it */
 	if (restore->page.size > 0)

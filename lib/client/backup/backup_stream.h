@@ -18,10 +18,11 @@
 struct saved_stream {
 	struct bytes items, pages; /* parts of the content */
 	struct range records;
+	struct backup_pager *pager; /* may be NULL */
 };
 
 /* Checks every item and record. The caller frees *state. ERROR_MALFORMED. */
-MUST_CHECK enum error backup_stream_read(struct bytes content, struct saved_stream *out, struct state *state);
+MUST_CHECK enum error backup_stream_read(const struct backup_store *store, struct saved_stream *out, struct state *state);
 /* content: backup_stream_read has accepted it. */
 struct stream_retention backup_stream_retention(struct bytes content);
 

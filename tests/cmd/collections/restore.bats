@@ -168,7 +168,7 @@ agree() {
 	for _ in {1..8}; do
 		fill_disk
 		run -75 mosaik-backup restore all m -W "$(scaled 2)"
-		[[ $output == *"error[no-space]"* ]] || break
+		[[ $output == *"error[no-space]"* || $output == *"error[no-capacity]"* ]] || break
 		rm disk/filler
 		eventually mosaik-backup restore all m
 	done
@@ -267,4 +267,28 @@ agree() {
 	run -77 mosaik-backup restore all live --into open -k store.key
 	mosaik-backup restore all live --into copy -k store.key -k copy.key
 	[ "$(mosaik-map get copy key -k copy.key)" = value ]
+}
+
+@test "list, restore and save need less memory than the backup's size, also from a pipe" {
+	[ -z "${SANITIZED:-}" ] || skip "measures memory"
+	command -v python3 >/dev/null || skip "needs python3"
+	is_small() {
+		python3 -c 'import resource, subprocess, sys
+subprocess.run(sys.argv[1:], check=True)
+peak = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss
+sys.exit(f"{peak} KiB" if peak > 48 << 10 else 0)' mosaik-backup "$@"
+	}
+	replicas map m a
+	seq -f $'%01000g\tv' 64000 | mosaik-map load m
+	mosaik-backup save all
+	is_small save all
+	is_small list all
+	mosaik-map clear m
+	run -65 mosaik-backup restore - m < <(head -c -1 all)
+	run -74 env TMPDIR=absent mosaik-backup list - < <(cat all)
+	[[ $output == *"temporary file in 'absent'"* ]]
+	[ "$(mosaik-map len m)" = 0 ]
+	is_small restore - m < <(cat all)
+	[ "$(mosaik-map len m)" = 64000 ]
+	rm all
 }

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "client/backup/backup_check.h"
 #include "client/backup/backup_save.h"
 #include "client/backup/backup_settings.h"
 #include "stores/collections/export.h"
@@ -95,10 +96,13 @@ static void finish_and_expect(struct bench *bench, uint64_t version, struct id h
 	while (step(bench) == BACKUP_SAVE_MORE)
 		continue;
 	backup_write_end(&bench->writer);
-	assert_int_equal(backup_open(buffer_bytes(&bench->writer.output), &backup), OK);
+	assert_int_equal(backup_open(buffer_bytes(&bench->writer.output), NULL, &backup), OK);
 	assert_int_equal(backup.count, 1);
 	assert_int_equal(backup.store[0].version, version);
-	assert_int_equal(backup_load(&backup.store[0], &loaded), OK);
+	assert_true(backup_check_collection(&backup.store[0]));
+	loaded = collection_new(&backup.store[0].shape);
+	for (struct bytes rest = backup.store[0].content, item; sequence_next(&rest, &item);)
+		assert_int_equal(loaded.ops->restore(loaded.self, item), OK);
 	found = loaded.ops->hash(loaded.self);
 	assert_true(id_equal(&found, &hash));
 	loaded.ops->free(loaded.self);
@@ -145,7 +149,7 @@ static void restarts_are_bounded_and_leave_no_store(void **unused)
 		assert_int_equal(step(&bench), i < BACKUP_SAVE_TRIES ? BACKUP_SAVE_MORE : BACKUP_SAVE_UNSTABLE);
 	}
 	backup_write_end(&bench.writer);
-	assert_int_equal(backup_open(buffer_bytes(&bench.writer.output), &backup), OK);
+	assert_int_equal(backup_open(buffer_bytes(&bench.writer.output), NULL, &backup), OK);
 	assert_int_equal(backup.count, 0);
 	bench_fini(&bench);
 }
@@ -160,9 +164,9 @@ static void every_truncation_and_flipped_bit_is_refused(void **unused)
 	bench_init(&bench, 3, 5);
 	finish_and_expect(&bench, 3, bench.map.ops->hash(bench.map.self));
 	for (size_t i = 0; i < file->size * 8; i++) {
-		assert_int_not_equal(backup_open(bytes_of(file->data, i / 8), &backup), OK);
+		assert_int_not_equal(backup_open(bytes_of(file->data, i / 8), NULL, &backup), OK);
 		file->data[i / 8] ^= (uint8_t)(1u << i % 8);
-		assert_int_not_equal(backup_open(buffer_bytes(file), &backup), OK);
+		assert_int_not_equal(backup_open(buffer_bytes(file), NULL, &backup), OK);
 		file->data[i / 8] ^= (uint8_t)(1u << i % 8);
 	}
 	bench_fini(&bench);
@@ -270,7 +274,7 @@ static void settings_belong_only_to_the_next_section(void **state)
 	backup_write_header(&writer, &limited);
 	write_empty_store(&writer, &plain);
 	backup_write_end(&writer);
-	assert_int_equal(backup_open(buffer_bytes(&writer.output), &backup), OK);
+	assert_int_equal(backup_open(buffer_bytes(&writer.output), NULL, &backup), OK);
 	assert_int_equal(backup.count, 2);
 	assert_true(store_settings_equal(&backup.store[0].settings, &limited.settings));
 	assert_int_equal(backup.store[0].content.size, 0);

@@ -55,9 +55,9 @@ static void save_with(struct stream_backup *bench, struct stream_command command
 	while (bench->save.phase != STREAM_SAVE_DONE)
 		answer_next(bench);
 	backup_write_end(&bench->writer);
-	assert_int_equal(backup_open(buffer_bytes(&bench->writer.output), &bench->file), OK);
+	assert_int_equal(backup_open(buffer_bytes(&bench->writer.output), NULL, &bench->file), OK);
 	assert_int_equal(bench->file.count, 1);
-	assert_int_equal(backup_stream_read(bench->file.store[0].content, &bench->saved, &state), OK);
+	assert_int_equal(backup_stream_read(&bench->file.store[0], &bench->saved, &state), OK);
 	state.ops->free(state.self);
 }
 

@@ -245,8 +245,8 @@ static void report_no_room(struct remote *remote, const char *kind, const char *
 	struct store_info info;
 
 	report("no-capacity", NULL,
-		"%s '%s' would exceed its quota or the memory budget of a replica, where both the old and the saved "
-		"content count; raise that limit",
+		"%s '%s' would exceed its quota, or the memory budget or disk space of a replica, where both the old and "
+		"the saved content count; raise that limit",
 		kind, name);
 	if (remote_settings_query(remote, QUERY_LOCAL, &info) != OK)
 		return;

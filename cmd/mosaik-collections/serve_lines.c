@@ -309,7 +309,7 @@ void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now
 		return;
 	if (fact->reason != OK || (status != EXIT_YES && status != EXIT_NO)) {
 		if (fact->reason == ERROR_NO_CAPACITY)
-			snprintf(line->call.problem, sizeof line->call.problem, "the store has reached its quota or a memory budget");
+			snprintf(line->call.problem, sizeof line->call.problem, "the store has reached a quota, memory or disk limit");
 		else if (fact->reason != OK)
 			snprintf(line->call.problem, sizeof line->call.problem, "this replica %s", error_text(fact->reason));
 		complain(lines, line, line->call.problem);

@@ -39,7 +39,8 @@ static const struct http_cause {
 	[CAUSE_OLDER_MEMBER] = {500, "older-member", "a member of ",
 		" runs an older version, or is down and its version is unknown, "
 		"or the upgrade has not been ended with 'mosaik node end-upgrade'"},
-	[CAUSE_NO_MEMORY] = {503, "no-capacity", "", " would exceed its quota or the memory budget of a replica"},
+	[CAUSE_NO_MEMORY] = {503, "no-capacity", "",
+		" would exceed its quota, or the memory budget or disk space of a replica"},
 	[CAUSE_MEMBER_FAILED] = {503, NULL, "", ": the contacted member "}, /* the word is that of the reason */
 };
 

@@ -410,6 +410,9 @@ check() {
 	eventually is_healthy "${stores[@]}"
 	fill() { run ! dd if=/dev/zero of=disk/ballast bs=1M oflag=append conv=notrunc; }
 	head -c 700000 /dev/zero | tr '\0' x >large
+	# Collections would refuse to grow, so the later writes replace these. A vec cannot, so it fills its write-ahead log.
+	for kind in map set cell once pqueue; do write "$kind" <large >/dev/null; done
+	for _ in {1..7}; do head -c 60000 large | write vec >/dev/null; done
 	fill
 	MOSAIK_TIMEOUT=1h launch=background write stream <large &>>writers.log
 	eventually eval "mosaik-status | tee status.err | grep \"^disk-full: stream 'stream'\""
@@ -417,12 +420,17 @@ check() {
 	eventually eval '[ "$(stat -c %s disk/hub/reserve)" -lt $((32 << 20)) ]'
 	: >disk/hub/reserve
 	fill
-	for kind in "${stores[@]}"; do MOSAIK_TIMEOUT=1h launch=background write "$kind" <large &>>writers.log; done
+	for kind in "${stores[@]}"; do
+		[ "$kind" = vec ] || MOSAIK_TIMEOUT=1h launch=background write "$kind" <large &>>writers.log
+	done
+	for _ in {1..1100}; do
+		mosaik-vec swap vec 0 1 -W 1 &>>writers.log || ! grep -q "vec 'vec' cannot write" hub.err || break
+	done
 	remedy() {
-		run ! mosaik-map put map other 1 -W 1
+		run ! mosaik-map put map key 1 -W 1
 		[[ $output == *"map 'map' cannot write: its disk is full"* ]]
 		ready mosaik-gateway --listen "$PWD/socket" -W 1 >/dev/null 2>socket.err
-		put() { curl -sS --unix-socket socket -d '{"key": "other", "value": "1"}' localhost/v1/map/map/put | tee put.err; }
+		put() { curl -sS --unix-socket socket -d '{"key": "key", "value": "1"}' localhost/v1/map/map/put | tee put.err; }
 		eventually eval "put | grep \"hub: map 'map' cannot write: its disk is full\""
 		metrics | grep '^mosaik_failed_requests_total [1-9]'
 		rm disk/ballast

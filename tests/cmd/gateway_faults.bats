@@ -111,8 +111,8 @@ load gateway
 		mosaik-cell serve c --data small/data </dev/null >/dev/null 2>small.err
 	small=/proc/$pid/root$PWD/small
 	gateway g -W 2
-	eventually post 200 cell/c/set '{"value":""}'
 	printf '{"value":"%0900000d"}' 0 >large
+	eventually post 200 cell/c/set @large # a write that adds data would be refused
 	write_to_full_disk() {
 		head -c 32M /dev/zero >>"$small/filler" 2>/dev/null || true
 		post 504 cell/c/set @large '*check the disks*"applied":"unknown"*'

@@ -21,8 +21,10 @@ on_small_disk() {
 	small=/proc/$pid/root$PWD/small
 }
 
+put_big() { head -c 400000 /dev/urandom | mosaik-map put conf big - "$@"; } # a full disk refuses only the first
+
 write_until_full() {
-	head -c 400000 /dev/urandom | mosaik-map put conf "big$RANDOM" - -W 1 || true
+	put_big -W 1 || true
 	grep -q "map 'conf' cannot write: the disk of .* is full" small.err
 }
 
@@ -99,6 +101,7 @@ write_until_full() {
 @test "a store whose only replica has a full disk is down, and still answers local reads" {
 	on_small_disk only --expect 1
 	mosaik-map put conf motd hello -w "$(scaled 20)"
+	put_big
 	run ! cp /dev/zero "$small/filler"
 	eventually write_until_full
 	eventually listed_as 'down 0 0'

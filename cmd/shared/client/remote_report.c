@@ -373,7 +373,7 @@ static void report_no_memory(const struct remote_failure *failure)
 	static const char *const hints[] = {"delete data, or raise the limit; 'mosaik status' names the limit and the host",
 		NULL};
 
-	report("no-capacity", hints, "%s '%s' would exceed its quota or the memory budget of a replica; %s",
+	report("no-capacity", hints, "%s '%s' would exceed its quota, or the memory budget or disk space of a replica; %s",
 		failure->remote->wanted.kind, failure->remote->wanted.name, failure->extent);
 }
 

@@ -330,6 +330,8 @@ static void measure_disk(struct participant *participant, msec now, struct group
 
 	disk->is_measured = store_measure(participant->store, needs_size ? &size->bytes : NULL, &disk->free);
 	disk->used = size->bytes + participant->annex_bytes;
+	if (disk->is_measured)
+		participant->session->memory.disk.free = disk->free;
 	if (needs_size && now - size->changed_at >= IDLE_AFTER)
 		size->measure_at = now + IDLE_SIZE_EVERY;
 }

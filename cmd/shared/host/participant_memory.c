@@ -18,6 +18,7 @@
 #include "io/os/memory_left.h"
 #include "io/os/memory_limit.h"
 #include "node/node_memory.h"
+#include "stores/collections/collection.h"
 
 #define FIND_EVERY 10000 /* msec; a container can be resized while it runs */
 #define TOTALS_EVERY 20 /* msec */
@@ -135,6 +136,8 @@ static const struct warning budget_warning = {"memory", "is the largest store, a
 	"of the memory budget. At 100%, writes that add data are refused. Delete data, or raise the memory limit"};
 static const struct warning quota_warning = {"quota", "takes about",
 	"of its quota. At 100%, writes that add data are refused. Delete data, or "};
+static const struct warning disk_warning = {"disk space", "needs about",
+	"of the disk space that it can use. At 100%, writes that add data are refused. Delete data, or free some space"};
 
 /* A plain group has only the quota of each member. */
 static void append_quota_advice(const struct participant *participant, char text[ENTRY_NAME_MAX])
@@ -177,6 +180,23 @@ void participant_memory_open(struct participant *participant, msec now)
 	node_memory_set_quota(runtime_node(participant->session->runtime), &participant->id, participant->options.quota);
 }
 
+/* Only for collections. A stream has its reserve instead (disk_reserve.h). */
+static void divide_disk(struct participant *participant)
+{
+	const struct group_disk *disk = group_disk(participant->group);
+	struct participant_memory *own = &participant->memory;
+	enum collection_kind kind;
+
+	if (!disk->is_measured || collection_kind_from_name(bytes_of_text(participant->options.kind), &kind) != OK)
+		return;
+	uint64_t space = disk_budget_claim(&participant->session->memory.disk, &own->disk,
+		(struct disk_claim){disk->used, group_memory_disk_need(participant->group)});
+
+	group_memory_set_disk_space(participant->group, space);
+	set_warning(participant, &disk_warning, memory_budget_warning(u64_min(own->disk.need, space), space, own->of_disk),
+		&own->of_disk);
+}
+
 void participant_memory_turn(struct participant *participant, msec now)
 {
 	const struct session_memory *all = &participant->session->memory;
@@ -195,6 +215,7 @@ void participant_memory_turn(struct participant *participant, msec now)
 	set_warning(participant, &quota_warning,
 		quota > 0 ? memory_budget_warning(group_memory_use(participant->group).state, quota, own->of_quota) : 0,
 		&own->of_quota);
+	divide_disk(participant);
 }
 
 void participant_memory_close(struct participant *participant)
@@ -202,4 +223,6 @@ void participant_memory_close(struct participant *participant)
 	participant->session->memory.stores_on_disk -= participant->store != NULL;
 	set_warning(participant, &budget_warning, 0, &participant->memory.of_budget);
 	set_warning(participant, &quota_warning, 0, &participant->memory.of_quota);
+	set_warning(participant, &disk_warning, 0, &participant->memory.of_disk);
+	(void)disk_budget_claim(&participant->session->memory.disk, &participant->memory.disk, (struct disk_claim){0});
 }

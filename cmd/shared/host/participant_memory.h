@@ -1,10 +1,11 @@
 /*
- * participant_memory.h - passes the memory limit and a store's quota to the node, and reports a fault when either is near.
+ * participant_memory.h - passes the memory limit, a store's quota and its disk space to the node, and warns near each.
  */
 #ifndef CMD_PARTICIPANT_MEMORY_H
 #define CMD_PARTICIPANT_MEMORY_H
 
 #include "cmd/shared/host/load_guard.h"
+#include "consensus/state/disk_budget.h"
 #include "core/base/time.h"
 
 struct participant;
@@ -22,7 +23,8 @@ struct memory_shortage {
 
 /* The percentages that were last reported; 0: none. Only the largest store reports the budget of the process. */
 struct participant_memory {
-	unsigned of_budget, of_quota;
+	unsigned of_budget, of_quota, of_disk;
+	struct disk_claim disk;
 	struct load_guard guard; /* for the stored log */
 };
 

@@ -5,6 +5,7 @@
 #ifndef CMD_SESSION_H
 #define CMD_SESSION_H
 
+#include "consensus/state/disk_budget.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/session/host_access.h"
@@ -30,6 +31,7 @@ struct session_memory {
 	struct id largest;
 	uint64_t limit;              /* bytes; 0: not determined yet */
 	size_t stores_on_disk;       /* that are open */
+	struct disk_budget disk;
 };
 
 struct session {

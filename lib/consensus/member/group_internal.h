@@ -287,6 +287,7 @@ struct group_annex {
 struct memory_news {
 	struct memory_share share;
 	uint64_t pending;
+	uint64_t disk_ceiling;           /* UINT64_MAX: the disk has ample room */
 };
 
 /* In bytes; see group_memory.h. */
@@ -300,6 +301,8 @@ struct memory_watch {
 	msec repeat_at;                  /* when it is sent again */
 	struct id_table peers;           /* struct memory_news *, also of voters that are down */
 	uint64_t peers_ceiling, peers_log_max, peers_pending;   /* the least, the least and the sum */
+	uint64_t disk_space;             /* see disk_budget.h */
+	uint64_t quorum_disk_ceiling;    /* the greatest that a quorum of the voters can store */
 	uint64_t peers_budget;           /* the least of the connected members */
 	struct voter_budgets voters;
 	uint64_t voters_version;
@@ -391,6 +394,7 @@ struct group {
 	uint64_t stored_size;            /* log_size at the last compaction that has finished */
 	uint64_t kept_items;             /* of the state, and chunks, in the latest snapshot on our disk */
 	uint32_t kept_chunks;
+	uint64_t kept_state_size;        /* bytes; see state_ops.size */
 	bool compact_now;                /* compact, however little was applied since */
 	struct fold fold;
 	msec progress_at;                /* restoring: if no chunk has come by then, we ask for another snapshot */
@@ -592,6 +596,7 @@ void group_memory_applied(struct group *group, struct bytes commands);   /* a CB
 uint64_t group_memory_held_by(const struct group *group, const struct frozen_image *image);
 bool group_memory_delays(const struct group *group, size_t size);   /* a proposal of this size would outrun our snapshot */
 bool group_memory_refuses_append(const struct group *group, size_t size);   /* a follower has no room for that many bytes */
+uint64_t group_memory_disk_log_max(const struct group *group);   /* bytes; see disk_budget_log_max */
 void group_memory_turn(struct group *group);
 void group_memory_review(struct group *group);           /* the members or their conditions may have changed */
 void group_memory_forget(struct group *group, const struct id *peer);   /* it may have restarted with another limit */
@@ -653,6 +658,7 @@ void group_snapshot_kept(struct group *group, const struct snapshot_meta *meta);
 void group_store_chunk(struct group *group, uint64_t index, uint32_t number, struct blob *chunk);
 bool group_may_compact(const struct group *group);       /* outside group_apply */
 void group_compact(struct group *group);
+uint64_t group_snapshot_size(const struct group *group);   /* an upper bound for the bytes of a snapshot taken now */
 uint64_t group_log_held(const struct group *group);      /* estimated bytes of the applied log that a restart would read */
 
 /* ---- group_fetch.c ---- */

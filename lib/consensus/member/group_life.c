@@ -179,7 +179,7 @@ void group_reborn(struct group *group, const struct id *lineage)
 	group->life++;
 	group->compact_now = group->restoring = group->needs_snapshot = group->diverged = group->unborn = false;
 	group->log_size = group->stored_size = group->compacted_size = group->compacted_index = group->mark_index = 0;
-	group->kept_items = group->kept_chunks = 0;
+	group->kept_state_size = group->kept_items = group->kept_chunks = 0;
 	group->step_index = group->required = group->compared_term = 0;
 	group->voters = (struct configuration){0};
 	do

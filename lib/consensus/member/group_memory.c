@@ -6,6 +6,7 @@
 #include "consensus/member/group_internal.h"
 #include "consensus/member/group_settings.h"
 #include "consensus/raft/raft_tuning.h"
+#include "consensus/state/disk_budget.h"
 #include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
 #include "core/wire/skill.h"
@@ -19,6 +20,7 @@
 #define TRANSFER_MIN (2u << 20) /* bytes that may be in transit to or from a peer under any budget */
 #define SESSION_COST 384 /* bytes, without its results */
 #define UNPARSED_GROWTH 16 /* a command replaces at most this multiple of its size, unless it deletes */
+#define DISK_ROOM_AMPLE (UINT64_C(256) << 20) /* bytes; with more room, a member announces no ceiling for its disk */
 #define PENDING_MAX (UINT64_C(1) << 40) /* of a peer, so that sums cannot overflow */
 
 uint64_t group_memory_state_size(const struct group *group)
@@ -56,13 +58,65 @@ static struct memory_share binding_share(const struct group *group)
 	return is_binding(group) ? *share : (struct memory_share){share->budget, UINT64_MAX, UINT64_MAX};
 }
 
+/* ---- the disk ---- */
+
+uint64_t group_memory_disk_need(const struct group *group)
+{
+	return disk_budget_need(group_snapshot_size(group));
+}
+
+uint64_t group_memory_disk_log_max(const struct group *group)
+{
+	return disk_budget_log_max(group->memory.disk_space, group_snapshot_size(group));
+}
+
+/* A ceiling that was announced is withdrawn only at twice the room, so that it does not flap. */
+static uint64_t disk_ceiling(const struct group *group)
+{
+	uint64_t most = disk_budget_snapshot_max(group->memory.disk_space), size = group_snapshot_size(group);
+	uint64_t ample = group->memory.told.disk_ceiling == UINT64_MAX ? DISK_ROOM_AMPLE : 2 * DISK_ROOM_AMPLE;
+
+	return u64_less(most, size) >= ample ? UINT64_MAX : u64_less(group_memory_state_size(group) + most, size);
+}
+
+static enum member_condition condition_of(const struct group *group, const struct id *id)
+{
+	const struct group_peer *peer = group_peer_find(group, id);
+
+	return peer && peer->in_raft ? group_condition(group, &(struct member){*id, peer->hello.incarnation}) : CONDITION_DOWN;
+}
+
+/* A voter that is down cannot stand in for one that is short of space. Without a quorum, no write succeeds anyway. */
+static void review_disks(struct group *group)
+{
+	const struct voters *voters = &group->voters.incoming;
+	uint64_t descending[VOTERS_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; i < voters->count; i++) {
+		const struct id *id = &voters->member[i].peer;
+		bool is_self = id_equal(id, &group->self.peer);
+		const struct memory_news *news = is_self ? &group->memory.told : id_table_get(&group->memory.peers, id);
+		uint64_t ceiling = news ? news->disk_ceiling : UINT64_MAX;
+		size_t at = count;
+
+		if (!is_self && !condition_is_alive(condition_of(group, id)))
+			continue;
+		for (count++; at > 0 && descending[at - 1] < ceiling; at--)
+			descending[at] = descending[at - 1];
+		descending[at] = ceiling;
+	}
+	group->memory.quorum_disk_ceiling = count > 0 ? descending[u64_min(count, voters_majority(voters)) - 1] : UINT64_MAX;
+}
+
 /* ---- admission ---- */
 
 uint64_t group_memory_room(const struct group *group)
 {
 	const struct memory_watch *memory = &group->memory;
+	uint64_t ceiling = u64_min(u64_min(memory->share.ceiling, memory->peers_ceiling), memory->quorum_disk_ceiling);
 
-	return u64_less(u64_min(u64_min(memory->share.ceiling, memory->peers_ceiling), group_settings_quota(group)),
+	return u64_less(u64_min(ceiling, group_settings_quota(group)),
 		group_memory_state_size(group) + pending(group) + memory->peers_pending);
 }
 
@@ -128,7 +182,9 @@ void group_memory_propose(struct group *group, uint64_t ticket, struct bytes com
 
 static uint64_t eighth_of_log_max(const struct group *group)
 {
-	return u64_min(group->memory.share.log_max, group->memory.peers_log_max) / 8;
+	const struct memory_watch *memory = &group->memory;
+
+	return u64_min(u64_min(memory->share.log_max, memory->peers_log_max), group_memory_disk_log_max(group)) / 8;
 }
 
 /* An image retains at most its own size. If that is within every limit, the commands need not be parsed. */
@@ -198,14 +254,17 @@ static void announce(struct group *group)
 	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		if (!peer->in_raft || peer->health.memory_version == memory->version)
 			continue;
+		bool has_disk = memory->told.disk_ceiling != UINT64_MAX && group_peer_has(group, &peer->id, SKILL_V0_8);
+
 		peer->health.memory_version = memory->version;
 		group_send_periodic(group, &peer->id, TOPIC_MEMORY,
-			group_wire_encode(&(struct group_message){.kind = MESSAGE_MEMORY,
+			group_wire_encode(&(struct group_message){.kind = has_disk ? MESSAGE_MEMORY_AND_DISK : MESSAGE_MEMORY,
 				.lineage = *raft_lineage(group->raft),
 				.what = memory->told.pending,
 				.index = memory->told.share.ceiling,
 				.number = memory->told.share.budget,
-				.size = memory->told.share.log_max}));
+				.size = memory->told.share.log_max,
+				.disk = memory->told.disk_ceiling}));
 	}
 }
 
@@ -214,10 +273,8 @@ static void count_peer(struct group *group, const struct id *id, const struct me
 {
 	struct memory_watch *memory = &group->memory;
 	const struct group_peer *peer = group_peer_find(group, id);
-	enum member_condition condition = CONDITION_DOWN;
+	enum member_condition condition = condition_of(group, id);
 
-	if (peer && peer->in_raft)
-		condition = group_condition(group, &(struct member){*id, peer->hello.incarnation});
 	if (condition_is_alive(condition) && !condition_is_disk_fault(condition)) {
 		memory->peers_ceiling = u64_min(memory->peers_ceiling, news->share.ceiling);
 		memory->peers_log_max = u64_min(memory->peers_log_max, news->share.log_max);
@@ -263,6 +320,7 @@ void group_memory_review(struct group *group)
 			memory_free(id_table_remove(&memory->peers, &id));
 	}
 	list_voters(group);
+	review_disks(group);
 	if (group->now >= memory->repeat_at) {
 		memory->repeat_at = group->now + REPEAT_EVERY;
 		memory->version++;
@@ -277,7 +335,8 @@ void group_memory_forget(struct group *group, const struct id *peer)
 
 enum error group_memory_receive(struct group *group, const struct group_peer *peer, const struct group_message *message)
 {
-	const struct memory_news news = {{message->number, message->index, message->size}, u64_min(message->what, PENDING_MAX)};
+	const struct memory_news news = {{message->number, message->index, message->size}, u64_min(message->what, PENDING_MAX),
+		message->kind == MESSAGE_MEMORY_AND_DISK ? message->disk : UINT64_MAX};
 
 	group_memory_forget(group, &peer->id);
 	id_table_put(&group->memory.peers, &peer->id, memory_copy(&news, sizeof news));
@@ -290,6 +349,11 @@ static bool differ(uint64_t a, uint64_t b, uint64_t tolerance)
 	return u64_max(a, b) - u64_min(a, b) > tolerance;
 }
 
+static bool has_moved(const struct group *group, uint64_t ceiling, uint64_t told)
+{
+	return differ(ceiling, told, u64_max(u64_less(told, group_memory_state_size(group)) / NEWS_SHARE, NEWS_MIN));
+}
+
 /* Far from its ceiling, a group sends no message however much is written to it or to others. */
 static bool has_news(const struct group *group)
 {
@@ -297,9 +361,10 @@ static bool has_news(const struct group *group)
 
 	if (!group->replica.state.ops->growth) /* the peers of a stream need only the budget, for their transfers */
 		return group->annex.ops != NULL && now->budget != told->budget;
-	uint64_t room = u64_less(told->ceiling, group_memory_state_size(group)), admitted = pending(group);
+	uint64_t admitted = pending(group);
 
-	return now->budget != told->budget || differ(now->ceiling, told->ceiling, u64_max(room / NEWS_SHARE, NEWS_MIN)) ||
+	return now->budget != told->budget || has_moved(group, now->ceiling, told->ceiling) ||
+		has_moved(group, disk_ceiling(group), group->memory.told.disk_ceiling) ||
 		differ(now->log_max, told->log_max, told->log_max / 4) || (admitted == 0 && group->memory.told.pending > 0) ||
 		differ(admitted, group->memory.told.pending, u64_max(group_memory_room(group) / NEWS_SHARE, PENDING_NEWS_MIN));
 }
@@ -311,8 +376,9 @@ void group_memory_turn(struct group *group)
 	group_overflow_review(group);
 	if (memory->share.budget == 0 || !has_news(group))
 		return;
-	memory->told = (struct memory_news){binding_share(group), pending(group)};
+	memory->told = (struct memory_news){binding_share(group), pending(group), disk_ceiling(group)};
 	memory->version++;
+	review_disks(group);
 	announce(group);
 }
 
@@ -321,6 +387,9 @@ void group_memory_turn(struct group *group)
 void group_memory_init(struct group *group)
 {
 	group->memory = (struct memory_watch){.share = {.ceiling = UINT64_MAX, .log_max = UINT64_MAX},
+		.told.disk_ceiling = UINT64_MAX,
+		.disk_space = UINT64_MAX,
+		.quorum_disk_ceiling = UINT64_MAX,
 		.peers_ceiling = UINT64_MAX,
 		.peers_log_max = UINT64_MAX,
 		.peers_budget = UINT64_MAX};
@@ -345,6 +414,14 @@ bool group_memory_set_share(struct group *group, const struct memory_share *shar
 	}
 	group->dirty |= has_news(group);
 	return group->dirty;
+}
+
+void group_memory_set_disk_space(struct group *group, uint64_t space)
+{
+	if (space == group->memory.disk_space)
+		return;
+	group->memory.disk_space = space;
+	group->dirty |= group->memory.share.budget > 0 && has_news(group);
 }
 
 const struct voter_budgets *group_memory_voters(const struct group *group)

@@ -1,8 +1,9 @@
 /*
- * group_memory.h - keeps a group within the memory of its members.
+ * group_memory.h - keeps a group within the memory and the disks of its members.
  *
  * The member that accepts a command refuses it with ERROR_NO_CAPACITY if the state would outgrow the ceiling of any member but
- * an observer, or a standby with BINDS_AS_VOTER.
+ * an observer, or a standby with BINDS_AS_VOTER. It does the same if no quorum of the live voters has the disk space
+ * (consensus/state/disk_budget.h). A minority with smaller disks fills up and stops, and the group continues.
  * Nothing is decided at apply, and a command that may already be in a log is never refused. Members exchange their
  * ceilings, and the growth that they have admitted but not yet applied, in MEMORY messages.
  *
@@ -46,6 +47,9 @@ enum memory_binding { BINDS_ALWAYS, BINDS_AS_VOTER /* for a copy that may not st
 void group_memory_set_binding(struct group *group, enum memory_binding binding);
 /* Before the first call, this member has no limit and announces none. Returns whether a tick is due now. */
 bool group_memory_set_share(struct group *group, const struct memory_share *share);
+/* Both as in disk_budget.h. The space is unlimited at first. group_deadline may change. */
+void group_memory_set_disk_space(struct group *group, uint64_t space);
+uint64_t group_memory_disk_need(const struct group *group);
 uint64_t group_memory_state_size(const struct group *group); /* bytes; see state_ops.size */
 struct memory_use group_memory_use(const struct group *group); /* O(1) */
 const struct voter_budgets *group_memory_voters(const struct group *group); /* borrowed until the next turn */

@@ -335,7 +335,7 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 		return group_annex_receive(group, peer, &message);
 	if (message.kind == MESSAGE_AUDIT || message.kind == MESSAGE_CLEARED)
 		return group_audit_receive(group, peer, &message);
-	if (message.kind == MESSAGE_MEMORY)
+	if (message.kind == MESSAGE_MEMORY || message.kind == MESSAGE_MEMORY_AND_DISK)
 		return group_memory_receive(group, peer, &message);
 	if (message.kind == MESSAGE_CLOCK)
 		return group_clock_receive(group, peer, &message);

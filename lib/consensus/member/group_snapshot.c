@@ -12,6 +12,7 @@
 #include "core/base/minmax.h"
 
 #define LOG_SHARE 16                 /* the log may reach this fraction of the stored snapshot's size */
+#define GROWTH_SHARE 2               /* and this fraction more, as far as the state has grown since */
 #define LOG_MEMORY_MAX (64u << 20)   /* bytes; older entries of a stored log are only on disk */
 
 /* ---- images ---- */
@@ -134,7 +135,9 @@ static uint64_t compact_entries(const struct group *group)
 
 static uint64_t trailing_max(const struct group *group)
 {
-	return u64_min(u64_min(GROUP_TRAILING_SIZE, group->memory.share.log_max / 4), group_release_log_max(group));
+	uint64_t log_max = u64_min(group->memory.share.log_max, group_memory_disk_log_max(group));
+
+	return u64_min(u64_min(GROUP_TRAILING_SIZE, log_max / 4), group_release_log_max(group));
 }
 
 /* The first entry to keep, so that members that lag a little need no snapshot. */
@@ -176,9 +179,32 @@ static void store_meta(struct group *group, struct frozen_image *image)
 	group_store(group, persist, 0);
 }
 
-/* One command may empty a large state. Its snapshot would stay on the disk, and be read at every start. */
+static uint64_t kept_size(const struct group *group)
+{
+	return (uint64_t)group->kept_chunks * SNAPSHOT_CHUNK_SIZE;
+}
+
+static uint64_t state_growth(const struct group *group)
+{
+	return u64_less(group_memory_state_size(group), group->kept_state_size);
+}
+
+/* Short entries take several times as much memory as disk, so the stored snapshot is the better base. */
+uint64_t group_snapshot_size(const struct group *group)
+{
+	return u64_min(group_memory_state_size(group),
+		kept_size(group) + u64_max(state_growth(group), group->log_size - group->stored_size));
+}
+
+/*
+ * One command may empty a large state. Its snapshot would stay on the disk, and be read at every start. On a disk that is
+ * short of space, only a new snapshot shows how much room smaller deletions have made.
+ */
 static bool has_shrunk(const struct group *group)
 {
+	if (group_memory_disk_need(group) + GROUP_COMMAND_MAX > group->memory.disk_space
+		&& group_memory_state_size(group) + SNAPSHOT_CHUNK_SIZE < group->kept_state_size - group->kept_state_size / LOG_SHARE)
+		return true;
 	return group->options.durable && group->kept_chunks >= GROUP_SHRUNK_CHUNKS
 		&& items_of(&group->replica) < group->kept_items / 2;
 }
@@ -194,6 +220,7 @@ void group_snapshot_stored(struct group *group, uint64_t token)
 		/* A snapshot that was fetched meanwhile may reach further. It is written after this one. */
 		if (index_of(image) >= group->compacted_index) {
 			group->kept_items = image->items;
+			group->kept_state_size = image->state_size;
 			group->stored_size = image->log_size;
 			group->kept_chunks = snapshot_meta(image->snapshot)->chunks;
 		}
@@ -295,19 +322,47 @@ void group_snapshot_kept(struct group *group, const struct snapshot_meta *meta)
 	group->compacted_index = meta->index;
 	group->stored_size = group->compacted_size = group->log_size;
 	group->kept_items = items_of(&group->replica);
+	group->kept_state_size = group_memory_state_size(group);
 	group->kept_chunks = meta->chunks;
 }
 
-/* A snapshot costs time in proportion to its size, so a larger one is written less often. */
+/* estimated bytes of the entries that were applied since the last compaction began */
+static uint64_t log_growth(const struct group *group)
+{
+	return group->log_size - group->compacted_size + (group->replica.index - group->compacted_index) * RAFT_ENTRY_COST;
+}
+
+/*
+ * A snapshot costs time in proportion to its size, so a larger one is written less often. It frees nothing of a log that has
+ * only added data, so such a log may be longer.
+ */
 static bool has_log_grown(const struct group *group)
 {
 	bool is_scaled = group->options.durable && group->options.compact_entries == 0;
-	uint64_t share = is_scaled ? (uint64_t)group->kept_chunks * SNAPSHOT_CHUNK_SIZE / LOG_SHARE : 0;
+	uint64_t share = kept_size(group) / LOG_SHARE + u64_min(state_growth(group), kept_size(group) / GROWTH_SHARE);
 	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
 
-	if (size + entries * RAFT_ENTRY_COST > u64_min(group->memory.share.log_max / 2, group_release_log_max(group)))
+	if (log_growth(group) > u64_min(group_memory_disk_log_max(group) / 2, group_release_log_max(group)))
 		return true;
-	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && size + entries * RAFT_ENTRY_COST >= share;
+	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && (!is_scaled || log_growth(group) >= share);
+}
+
+/* A snapshot that cannot fit would stop all writes, including the deletions that make it fit. */
+static bool lacks_space(const struct group *group)
+{
+	const struct group_disk *disk = &group->health.disk;
+	uint64_t in_use = kept_size(group) + group->log_size - group->stored_size;
+
+	return group->memory.disk_space != UINT64_MAX && disk->is_measured
+		&& disk->used + disk->free < in_use + u64_min(in_use, group_memory_state_size(group));
+}
+
+/* A restart reads the whole log, so the limit on memory comes first. */
+static bool is_compaction_due(const struct group *group)
+{
+	if (group->compact_now || log_growth(group) > group->memory.share.log_max / 2)
+		return true;
+	return (has_shrunk(group) || has_log_grown(group)) && !lacks_space(group);
 }
 
 static uint64_t log_memory_max(const struct group *group)
@@ -355,7 +410,7 @@ void group_compact(struct group *group)
 		evict(group);
 	else
 		group->compact_now |= raft_log_size(group->raft) > group_release_log_max(group);
-	if (!group->compact_now && !has_shrunk(group) && !has_log_grown(group))
+	if (!is_compaction_due(group))
 		return;
 	if (group->options.durable) {
 		if (is_storing(group) || raft_is_installing(group->raft))

@@ -17,7 +17,8 @@ enum {
 	META = 32,
 	BYTES = 64,
 	SIZE = 128,
-	FIELDS = 8
+	DISK = 256,
+	FIELDS = 9
 };
 
 static const unsigned fields[MESSAGE_END - MESSAGE_PROPOSE] = {
@@ -47,6 +48,7 @@ static const unsigned fields[MESSAGE_END - MESSAGE_PROPOSE] = {
 	[MESSAGE_AUDIT - MESSAGE_PROPOSE] = LINEAGE | WHAT | NUMBER,
 	[MESSAGE_CLEARED - MESSAGE_PROPOSE] = LINEAGE | INDEX | NUMBER,
 	[MESSAGE_OWNER - MESSAGE_PROPOSE] = LINEAGE | BYTES,
+	[MESSAGE_MEMORY_AND_DISK - MESSAGE_PROPOSE] = LINEAGE | WHAT | INDEX | NUMBER | SIZE | DISK,
 };
 
 static unsigned fields_of(enum group_message_kind kind)
@@ -87,6 +89,8 @@ struct blob *group_wire_encode(const struct group_message *message)
 		cbor_put_bytes(&out, message->bytes);
 	if (set & SIZE)
 		cbor_put_uint(&out, message->size);
+	if (set & DISK)
+		cbor_put_uint(&out, message->disk);
 	return blob_from_buffer(&out);
 }
 
@@ -128,6 +132,8 @@ enum error group_wire_decode(struct bytes encoded, struct group_message *out)
 		read.bytes = cbor_bytes(&in);
 	if (set & SIZE)
 		read.size = cbor_uint(&in);
+	if (set & DISK)
+		read.disk = cbor_uint(&in);
 	if (cbor_end(&in) != OK || id_is_zero(&read.lineage))
 		return ERROR_MALFORMED;
 	*out = read;

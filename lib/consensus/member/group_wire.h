@@ -38,6 +38,7 @@ enum group_message_kind {
 	MESSAGE_CLEARED,             /* lineage, index: the leader's last, number */
 	MESSAGE_MEMORY,              /* lineage, kind: pending, index: ceiling, number: budget, size: log_max */
 	MESSAGE_OWNER,               /* lineage: the id of the group, bytes. See group_role.h; needs SKILL_V0_8 */
+	MESSAGE_MEMORY_AND_DISK,     /* as MEMORY, and disk: the ceiling that its disk sets; needs SKILL_V0_8 */
 	MESSAGE_END
 };
 
@@ -51,6 +52,7 @@ struct group_message {
 	struct snapshot_meta meta;
 	struct bytes bytes;              /* borrowed */
 	uint64_t size;
+	uint64_t disk;
 };
 
 struct blob *group_wire_encode(const struct group_message *message);

@@ -63,7 +63,9 @@ load ../collections
 		replica pqueue q "$name" -i %NAME.key --data disk/%NAME
 	done
 	eventually replicas_vote a b c
+	job=$(printf '1\t%03000d\tv' 0)
+	mosaik-pqueue load q <<<"$job" # new keys would be refused
 	fill_disk
-	run -124 timeout -s KILL "$(scaled 40)" mosaik-pqueue load q < <(seq -f $'1\t%03000g\tv' 3000)
+	run -124 timeout -s KILL "$(scaled 40)" mosaik-pqueue load q < <(yes "$job" | head -n 3000)
 	[[ $output == *"error[stopped]"*"may or may not be in pqueue 'q'"* ]]
 }

@@ -9,6 +9,7 @@
 #include "consensus/member/group_overflow.h"
 #include "consensus/member/group_shrink.h"
 #include "consensus/service/memory_budget.h"
+#include "consensus/state/disk_budget.h"
 #include "core/wire/cbor.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/map_wire.h"
@@ -127,6 +128,50 @@ static void a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more(voi
 	cluster_run(&c, 100);
 	assert_int_equal(offer(&c, leader, 30), 30);
 	cluster_fini(&c);
+}
+
+static void limit_disk(struct cluster *c, size_t n, uint64_t space)
+{
+	group_memory_set_disk_space(c->node[n].group, space);
+	limit(c, n, UINT64_C(1) << 40, UINT64_MAX);
+}
+
+static void growth_needs_disk_space_on_a_quorum_of_the_live_voters(void **unused)
+{
+	struct cluster c;
+	size_t small = start(&c, 4), leader = cluster_leader(&c), third = 3 - small - leader;
+
+	(void)unused;
+	limit_disk(&c, small, disk_budget_need(TEN_VALUES));
+	assert_int_equal(offer(&c, small, 20), 20);
+	limit_disk(&c, third, disk_budget_need(3 * TEN_VALUES - VALUE_SIZE));
+	assert_in_range(offer(&c, leader, 40), 29, 30); /* a replacement may count until it is applied */
+	assert_int_equal(offer(&c, leader, 40), 30);
+	for (size_t n = 0; n < 4; n++) {
+		cluster_run(&c, 100);
+		assert_in_range(group_memory_room(c.node[n].group), 0, VALUE_SIZE);
+	}
+	assert_int_equal(offer(&c, third, 40), 30); /* those that replace a value */
+	limit_disk(&c, third, UINT64_MAX);
+	assert_int_equal(offer(&c, leader, 40), 40);
+	cluster_stop(&c, third);
+	cluster_run(&c, 2000);
+	assert_int_equal(group_memory_room(c.node[leader].group), 0);
+	cluster_fini(&c);
+}
+
+static void stores_leave_each_other_the_disk_space_that_they_need(void **unused)
+{
+	struct disk_budget budget = {.free = 100};
+	struct disk_claim a = {0}, b = {0};
+
+	(void)unused;
+	assert_int_equal(disk_budget_claim(&budget, &a, (struct disk_claim){.files = 20, .need = 50}), 120);
+	assert_int_equal(disk_budget_claim(&budget, &b, (struct disk_claim){.files = 10, .need = 5}), 80);
+	assert_int_equal(disk_budget_claim(&budget, &a, (struct disk_claim){.files = 20, .need = 500}), 120);
+	assert_int_equal(disk_budget_claim(&budget, &b, b), 10);
+	(void)disk_budget_claim(&budget, &a, (struct disk_claim){0});
+	assert_int_equal(disk_budget_claim(&budget, &b, b), 110);
 }
 
 /* With 64 bytes, a full map of short entries exceeded the memory limit in a snapshot. */
@@ -363,6 +408,8 @@ int main(void)
 		cmocka_unit_test(every_member_respects_the_smallest_voter_but_no_observer),
 		cmocka_unit_test(a_joining_copy_limits_nothing_until_it_stays_or_votes),
 		cmocka_unit_test(a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more),
+		cmocka_unit_test(growth_needs_disk_space_on_a_quorum_of_the_live_voters),
+		cmocka_unit_test(stores_leave_each_other_the_disk_space_that_they_need),
 		cmocka_unit_test(an_entry_counts_with_the_nodes_that_a_snapshot_copies),
 		cmocka_unit_test(only_the_first_attempt_of_an_entry_is_refused),
 		cmocka_unit_test(an_idle_log_is_compacted_when_its_share_shrinks),

@@ -6,6 +6,7 @@
 #include "stores/collections/collection.h"
 #include "stores/collections/map_wire.h"
 #include "consensus/member/group_internal.h"
+#include "consensus/member/group_memory.h"
 
 #define MEMBERS 3            /* with disks; one more comes without */
 #define ENTRIES 60
@@ -216,6 +217,41 @@ static void a_large_state_is_stored_less_often(void **unused)
 	cluster_fini(&c);
 }
 
+static void a_state_that_only_grows_is_stored_at_geometric_intervals(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	start_alone(&c, new_map);
+	c.node[0].group->kept_chunks = (48u << 20) / SNAPSHOT_CHUNK_SIZE;   /* the log may grow by 3 and 24 MiB */
+	for (uint32_t i = 0; i < 2 * 26; i++)
+		put(&c, 0, i, 512u << 10);
+	cluster_run(&c, 100);
+	assert_int_equal(c.node[0].disk.meta.index, 0);
+	for (uint32_t i = 2 * 26; i < 2 * 28; i++)
+		put(&c, 0, i, 512u << 10);
+	CLUSTER_UNTIL(&c, c.node[0].disk.meta.index > 0, 5000);
+	cluster_fini(&c);
+}
+
+static void a_snapshot_that_cannot_fit_waits_for_deletions(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	start_alone(&c, new_map);
+	for (uint32_t i = 0; i < 8; i++)
+		put(&c, 0, i, 512u << 10);
+	c.node[0].group->kept_chunks = (4u << 20) / SNAPSHOT_CHUNK_SIZE;
+	group_set_disk(c.node[0].group, &(struct group_disk){.is_measured = true, .used = 10u << 20});
+	group_memory_set_disk_space(c.node[0].group, 10u << 20);
+	overwrite(&c, 1);
+	assert_int_equal(c.node[0].disk.meta.index, 0);
+	clear(&c);
+	CLUSTER_UNTIL(&c, c.node[0].disk.meta.index > 0, 5000);
+	cluster_fini(&c);
+}
+
 static void a_log_of_large_entries_is_replayed_in_steps(void **unused)
 {
 	struct cluster c;
@@ -294,6 +330,8 @@ int main(void)
 		cmocka_unit_test(a_snapshot_for_the_disk_does_not_delay_a_joiner),
 		cmocka_unit_test(a_log_that_grew_during_a_snapshot_is_compacted_without_another_write),
 		cmocka_unit_test(a_large_state_is_stored_less_often),
+		cmocka_unit_test(a_state_that_only_grows_is_stored_at_geometric_intervals),
+		cmocka_unit_test(a_snapshot_that_cannot_fit_waits_for_deletions),
 		cmocka_unit_test(a_log_of_large_entries_is_replayed_in_steps),
 		cmocka_unit_test(defragmentation_finishes_without_another_write),
 	};

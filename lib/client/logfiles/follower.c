@@ -24,21 +24,17 @@ struct follower_problem {
 
 /* ---- the table ---- */
 
-struct followed *follower_next(const struct follower *follower, const char *log, const struct followed *after)
-{
-	for (size_t i = after ? after->index + 1 : 0; i < follower->files; i++)
-		if (!log || strcmp(follower->file[i]->origin, log) == 0)
-			return follower->file[i];
-	return NULL;
-}
-
 struct followed *follower_add(struct follower *follower)
 {
 	struct followed *file = memory_new(sizeof *file);
 
 	file->handle = -1;
 	file->index = follower->files;
-	follower->file = memory_grow(follower->file, &follower->capacity, follower->files + 1, sizeof(struct followed *));
+	if (follower->files == follower->capacity) {
+		follower->file = memory_grow(follower->file, &follower->capacity, follower->files + 1,
+			sizeof(struct followed *));
+		follower_index_all(follower);
+	}
 	follower->file[follower->files++] = file;
 	return file;
 }
@@ -71,7 +67,6 @@ void follower_sweep(struct follower *follower)
 
 		ASSERT((file->handle >= 0) == (file->state <= FOLLOWED_OPEN));
 		if (file->state != FOLLOWED_DROPPED) {
-			file->index = kept;
 			follower->file[kept++] = file;
 			continue;
 		}
@@ -80,6 +75,7 @@ void follower_sweep(struct follower *follower)
 		memory_free(file);
 	}
 	follower->files = kept;
+	follower_index_all(follower);
 }
 
 void follower_set_name(char **name, const char *text)
@@ -381,6 +377,8 @@ void follower_free(struct follower *follower)
 	buffer_fini(&follower->sample);
 	buffer_fini(&follower->changes);
 	buffer_fini(&follower->taken);
+	slot_index_fini(&follower->lookup);
+	slot_index_fini(&follower->name_lookup);
 	memory_free(follower->failed_path);
 	memory_free(follower->file);
 	memory_free(follower);
@@ -388,9 +386,7 @@ void follower_free(struct follower *follower)
 
 void follower_on_write(struct follower *follower, int handle)
 {
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *file = follower->file[i];
-
+	for (struct followed *file = NULL; (file = follower_next_by_number(follower, (uint64_t)handle, file));) {
 		if (file->handle != handle)
 			continue;
 		if (file->state != FOLLOWED_OPEN || file->has_unread_copy || (file->position.offset == 0 && !file->is_ready))

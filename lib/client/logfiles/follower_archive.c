@@ -27,9 +27,9 @@ static bool is_archive_of(const char *archive, const char *path)
 
 static bool lists_archive(const struct directory_scan *scan, const char *log, uint64_t from, uint64_t until)
 {
-	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
-		if (name->listed.facts.modified >= from && name->listed.facts.modified <= until && name->origin &&
-			rotated_name_is_gzip(name->listed.path) && strcmp(name->origin, log) == 0)
+	for (const struct scanned_name *name = NULL; (name = follower_next_rotated(scan, log, name));)
+		if (name->listed.facts.modified >= from && name->listed.facts.modified <= until &&
+			rotated_name_is_gzip(name->listed.path))
 			return true;
 	return false;
 }
@@ -230,7 +230,7 @@ static void take_over(const struct directory_scan *scan, struct followed *archiv
 	old->position.modified = time;
 	follower_close(follower, scan->now, old, FOLLOWED_DROPPED);
 	archive->rotation_scan = strcmp(old->path, old->origin) == 0 ? follower->scans : 0;
-	follower_set_name(&archive->origin, old->origin);
+	follower_set_origin(follower, archive, old->origin);
 	follower_place(follower, archive, id, &old->position);
 	follower_check_name(follower, archive);
 	if (archive->role == NAME_OTHER)
@@ -295,8 +295,8 @@ static void store_skipped(const struct directory_scan *scan, const struct scanne
 	file->id = ++scan->follower->last_id;
 	file->is_finished = true;
 	file->position.modified = name->listed.facts.modified;
-	follower_set_name(&file->path, name->listed.path);
-	follower_set_name(&file->origin, name->origin);
+	follower_set_path(scan->follower, file, name->listed.path);
+	follower_set_origin(scan->follower, file, name->origin);
 	follower_close(scan->follower, scan->now, file, FOLLOWED_GONE);
 }
 

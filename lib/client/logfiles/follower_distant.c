@@ -12,8 +12,8 @@ size_t follower_count_since(const struct directory_scan *scan, const char *log, 
 {
 	size_t count = 0;
 
-	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
-		count += name->origin && name->listed.facts.modified >= time && strcmp(name->origin, log) == 0;
+	for (const struct scanned_name *name = NULL; (name = follower_next_rotated(scan, log, name));)
+		count += name->listed.facts.modified >= time;
 	return count;
 }
 

@@ -2,6 +2,7 @@
  * follower_internal.h - the state that the parts of the follower share.
  *
  *      follower.c           the table of files, events and warnings
+ *      follower_lookup.c    indexes of the table and of the listing
  *      follower_content.c   compares files with positions and with each other
  *      follower_scan.c      matches the table with the directories
  *      follower_rotation.c  decides where a new file starts, and when an old one is given up
@@ -20,6 +21,7 @@
 
 #include "core/base/checksum.h"
 #include "client/logfiles/follower.h"
+#include "client/logfiles/slot_index.h"
 
 #define FOLLOWER_SAMPLE FOLLOWER_READ_MIN /* bytes that are compared at each end of the part that was read */
 #define FOLLOWER_WINDOW ((size_t)64 * 1024) /* bytes in one read */
@@ -95,6 +97,7 @@ struct follower {
 	struct follower_options options;
 	struct followed **file;
 	size_t files, capacity;
+	struct slot_index lookup, name_lookup; /* of `file`, and of the names of the current scan */
 	size_t cursor; /* for round-robin reading */
 	uint64_t last_id;
 	struct queue known; /* char *: the patterns of this run and earlier ones whose old files were skipped */
@@ -139,8 +142,6 @@ bool follower_wants(const struct follower *follower, const char *path); /* a pat
 char *follower_origin_of(const struct follower *follower, const char *path);
 /* The file has turned up under an unexpected name. The next scan looks for later generations there. */
 void follower_note_move(struct follower *follower, struct followed *file);
-/* Iterates over the files of a log, or over all if `log` is NULL. Starts and ends with NULL. */
-struct followed *follower_next(const struct follower *follower, const char *log, const struct followed *after);
 struct followed *follower_add(struct follower *follower); /* new and closed, without names */
 void follower_close(struct follower *follower, msec now, struct followed *file, enum followed_state state); /* stores that */
 void follower_sweep(struct follower *follower); /* frees dropped files */
@@ -155,6 +156,26 @@ void follower_scan_by(struct follower *follower, msec when);
 void follower_note_problem(struct follower *follower, msec now, struct follower_notice notice);
 /* Returns true if a read has failed. The file is then closed, and a later scan opens it again. */
 bool follower_check_error(struct follower *follower, msec now, struct followed *file);
+
+/* follower_lookup.c: an iteration starts and ends with NULL, and has the order of the table or of the listing. */
+void follower_index(struct follower *follower, const struct followed *file); /* after its numbers have changed */
+void follower_index_all(struct follower *follower); /* after the table has grown or changed its order */
+void follower_set_path(struct follower *follower, struct followed *file, const char *path);
+void follower_set_origin(struct follower *follower, struct followed *file, const char *origin);
+/* The files of a log, or all if `log` is NULL. */
+struct followed *follower_next(const struct follower *follower, const char *log, const struct followed *after);
+struct followed *follower_next_at(const struct follower *follower, const char *path, const struct followed *after);
+/* The files that had this id, inode or handle when they were last indexed, and possibly others. */
+struct followed *follower_next_by_number(const struct follower *follower, uint64_t number, const struct followed *after);
+struct queue follower_related_keys(const char *path); /* the caller frees them with queue_fini */
+/* The files whose path or origin is that path, or one from which it derives, and possibly others. */
+struct followed *follower_next_related(const struct follower *follower, const struct queue *keys, const struct followed *after);
+void follower_index_name(const struct directory_scan *scan, const struct scanned_name *name); /* after its origin has changed */
+void follower_index_names(const struct directory_scan *scan); /* after the listing has changed */
+/* The names whose origin is `log`. */
+const struct scanned_name *follower_next_rotated(const struct directory_scan *scan, const char *log,
+	const struct scanned_name *after);
+const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log); /* NULL: it is missing */
 
 /* follower_content.c: a failed read sets follower->error, and returns no bytes. */
 struct bytes follower_load(struct follower *follower, int handle, uint64_t offset, size_t size); /* into the window */
@@ -177,7 +198,6 @@ bool follower_is_noise(struct follower *follower, int handle); /* compressed, en
 /* follower_moved.c */
 bool follower_add_unique(struct queue *texts, char *text); /* takes `text`; false: it was there already */
 char *follower_parent_directory(const char *path); /* of the file's directory, with a slash; the caller frees it */
-const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log); /* NULL: it is missing */
 bool follower_is_positioned(const struct follower *follower, const struct file_facts *facts); /* some of it was read */
 void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */
 void follower_adopt_names(struct directory_scan *scan); /* gives later generations of moved files the role NAME_ROTATED */

@@ -120,7 +120,10 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 /* A log that was empty at the stop has no position that would show a rotation to an unknown name, such as app.log-web1-17. */
 void follower_check_unanchored(const struct directory_scan *scan, const struct listed_file *listed)
 {
-	for (struct followed *file = NULL; listed->facts.size > 0 && (file = follower_next(scan->follower, NULL, file));)
+	struct queue keys = follower_related_keys(listed->path);
+
+	for (struct followed *file = NULL;
+		listed->facts.size > 0 && (file = follower_next_related(scan->follower, &keys, file));)
 		if (file->id <= scan->last_id && file->position.offset == 0 && !file->is_finished &&
 			listed->facts.modified > file->position.modified &&
 			(listed->facts.born == 0 || listed->facts.born > file->position.modified) &&
@@ -132,15 +135,20 @@ void follower_check_unanchored(const struct directory_scan *scan, const struct l
 			file->archived = u64_max(file->archived, listed->facts.modified); /* so that it is reported once */
 			follower_notify(scan->follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 		}
+	queue_fini(&keys);
 }
 
 /* A new pattern skips the rotated files. But it may be another path to a log whose position no file has taken over. */
 void follower_check_respelled(const struct directory_scan *scan, const struct listed_file *listed)
 {
-	for (const struct followed *old = NULL; listed->facts.size > 0 && (old = follower_next(scan->follower, NULL, old));)
+	struct queue keys = follower_related_keys(listed->path);
+
+	for (const struct followed *old = NULL;
+		listed->facts.size > 0 && (old = follower_next_related(scan->follower, &keys, old));)
 		if (follower_is_sought(old) && !old->is_finished && !follower_wants(scan->follower, old->origin) &&
 			listed->facts.modified > old->position.modified && rotated_name_derives(listed->path, old->origin))
 			follower_notify(scan->follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+	queue_fini(&keys);
 }
 
 void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name)
@@ -154,9 +162,8 @@ void follower_check_unproven(const struct directory_scan *scan, const struct sca
 		if (file->id != 0 && rotated_name_shares_directory(file->path, listed->path) &&
 			file->position.modified <= listed->facts.modified)
 			return; /* follower_adopt_names covers it */
-	for (size_t i = 0; i < follower->files; i++)
-		if (strcmp(follower->file[i]->path, name->origin) == 0) /* so that it is reported once */
-			follower->file[i]->archived = u64_max(follower->file[i]->archived, listed->facts.modified + 1);
+	for (struct followed *file = NULL; (file = follower_next_at(follower, name->origin, file));)
+		file->archived = u64_max(file->archived, listed->facts.modified + 1); /* so that it is reported once */
 	follower_notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 }
 
@@ -164,9 +171,9 @@ void follower_check_unproven(const struct directory_scan *scan, const struct sca
 void follower_check_rewrite(const struct follower *follower, const struct followed *old)
 {
 	for (const struct followed *file = NULL;
-		old->facts.is_deleted && old->position.offset > 0 && (file = follower_next(follower, NULL, file));)
-		if (file->state == FOLLOWED_NEW && file->facts.size > 0 && strcmp(file->path, old->path) == 0 &&
-			file->facts.born <= old->facts.changed && file->archived < old->position.modified)
+		old->facts.is_deleted && old->position.offset > 0 && (file = follower_next_at(follower, old->path, file));)
+		if (file->state == FOLLOWED_NEW && file->facts.size > 0 && file->facts.born <= old->facts.changed &&
+			file->archived < old->position.modified)
 			follower_notify(follower, FOLLOWER_REWRITTEN, file->path);
 }
 
@@ -176,10 +183,8 @@ static bool lacks_next_number(const struct directory_scan *scan, const struct fo
 	unsigned own = rotated_name_number(file->path, file->origin), highest = own;
 	bool has_lower = own <= 1, has_higher = false, newest_is_highest = false;
 
-	for (const struct scanned_name *name = scan->name; own > 0 && name < scan->name + scan->names; name++) {
-		unsigned number = name->origin && strcmp(name->origin, file->origin) == 0
-			? rotated_name_number(name->listed.path, file->origin)
-			: 0;
+	for (const struct scanned_name *name = NULL; own > 0 && (name = follower_next_rotated(scan, file->origin, name));) {
+		unsigned number = rotated_name_number(name->listed.path, file->origin);
 		uint64_t time = name->listed.facts.modified;
 
 		if (number == 0 || number == own)
@@ -197,9 +202,7 @@ static bool lacks_next_date(const struct directory_scan *scan, const struct foll
 {
 	uint64_t own = rotated_name_day(file->path, file->origin), previous = 0, next = UINT64_MAX;
 
-	for (const struct scanned_name *name = scan->name; own > 0 && name < scan->name + scan->names; name++) {
-		if (!name->origin || strcmp(name->origin, file->origin) != 0)
-			continue;
+	for (const struct scanned_name *name = NULL; own > 0 && (name = follower_next_rotated(scan, file->origin, name));) {
 		uint64_t day = rotated_name_day(name->listed.path, file->origin);
 		if (day > own && !rotated_name_is_compressed(name->listed.path) &&
 			name->listed.facts.born - file->facts.changed < GAP_MIN)
@@ -236,8 +239,8 @@ static bool has_gap_after(const struct follower *follower, const struct followed
 		return false;
 	if (!follower->was_paused && !file->facts.is_deleted && file->facts.changed == file->facts.modified)
 		return false; /* it was not renamed: a link or a mount has changed, at an unknown time */
-	for (const struct followed *next = NULL; (next = follower_next(follower, NULL, next));)
-		if (strcmp(next->path, file->path) == 0 && next->facts.born > file->facts.changed + GAP_MIN)
+	for (const struct followed *next = NULL; (next = follower_next_at(follower, file->path, next));)
+		if (next->facts.born > file->facts.changed + GAP_MIN)
 			return true;
 	return false;
 }
@@ -245,9 +248,8 @@ static bool has_gap_after(const struct follower *follower, const struct followed
 /* Whether an older generation was rotated shortly before this one was created, or later. */
 static bool follows_rotation(const struct directory_scan *scan, const char *log, const struct listed_file *next)
 {
-	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
-		if (name->origin && strcmp(name->origin, log) == 0 &&
-			name->listed.facts.changed + INTERVAL_MIN >= next->facts.born &&
+	for (const struct scanned_name *name = NULL; (name = follower_next_rotated(scan, log, name));)
+		if (name->listed.facts.changed + INTERVAL_MIN >= next->facts.born &&
 			(name->listed.facts.modified < next->facts.modified || strcmp(next->path, log) == 0))
 			return true;
 	return false;

@@ -53,14 +53,6 @@ static bool is_in_own_archive(const char *log, const char *path)
 	return rotated_name_is_in_archive(path) && strncmp(path, log, (size_t)(rotated_name_base(log) - log)) == 0;
 }
 
-const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log)
-{
-	for (size_t i = 0; i < scan->names; i++)
-		if (scan->name[i].role == NAME_MATCHED && strcmp(scan->name[i].listed.path, log) == 0)
-			return &scan->name[i].listed.facts;
-	return NULL;
-}
-
 /* An archive is born after its content. */
 static uint64_t creation_time(const struct file_facts *facts)
 {
@@ -155,6 +147,7 @@ static void adopt_beside(const struct directory_scan *scan, const struct followe
 			memory_free(name->origin);
 			name->origin = origin;
 			name->role = NAME_ROTATED;
+			follower_index_name(scan, name);
 		}
 	}
 }
@@ -178,7 +171,7 @@ void follower_adopt_olddirs(const struct directory_scan *scan)
 
 		if (name && name->role == NAME_ROTATED && file->state <= FOLLOWED_COPY) {
 			file->role = NAME_ROTATED;
-			follower_set_name(&file->origin, name->origin);
+			follower_set_origin(scan->follower, file, name->origin);
 		}
 	}
 }
@@ -218,8 +211,8 @@ static bool was_written_unread(const struct directory_scan *scan, const struct f
 	if (!name || name->role != NAME_MATCHED ||
 		name->listed.facts.modified <= u64_max(file->facts.modified, file->position.modified))
 		return false;
-	for (size_t i = 0; i < follower->files; i++)
-		if (strcmp(follower->file[i]->origin, file->origin) == 0 && strcmp(follower->file[i]->path, file->origin) != 0)
+	for (const struct followed *other = NULL; (other = follower_next(follower, file->origin, other));)
+		if (strcmp(other->path, file->origin) != 0)
 			return false;
 	return true;
 }
@@ -248,8 +241,8 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 
 bool follower_is_positioned(const struct follower *follower, const struct file_facts *facts)
 {
-	for (size_t i = 0; i < follower->files; i++)
-		if (file_facts_match(&follower->file[i]->facts, facts) && follower->file[i]->position.offset > 0)
+	for (const struct followed *file = NULL; (file = follower_next_by_number(follower, facts->inode, file));)
+		if (file_facts_match(&file->facts, facts) && file->position.offset > 0)
 			return true;
 	return false;
 }
@@ -297,8 +290,8 @@ static enum origin_evidence weigh_lifetime(const struct directory_scan *scan, co
 
 	if (!live || facts->owner != live->owner || facts->born >= live->born || facts->modified > live->born)
 		return EVIDENCE_NONE;
-	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
-		if (name->origin && name->listed.facts.changed > facts->born && strcmp(name->origin, log) == 0)
+	for (const struct scanned_name *name = NULL; (name = follower_next_rotated(scan, log, name));)
+		if (name->listed.facts.changed > facts->born)
 			return EVIDENCE_NONE;
 	return facts->changed <= live->born && live->born - facts->changed < FOLLOWER_CREATE_WITHIN ? EVIDENCE_ENOUGH
 												    : EVIDENCE_WEAK;

@@ -8,9 +8,9 @@
 
 static const struct followed *live_file(const struct follower *follower, const char *origin)
 {
-	for (size_t i = 0; i < follower->files; i++)
-		if (follower->file[i]->handle >= 0 && strcmp(follower->file[i]->path, origin) == 0)
-			return follower->file[i];
+	for (const struct followed *file = NULL; (file = follower_next_at(follower, origin, file));)
+		if (file->handle >= 0)
+			return file;
 	return NULL;
 }
 
@@ -72,7 +72,7 @@ void follower_separate(struct follower *follower, msec now, struct followed *fil
 {
 	file->namesake_size = 0;
 	file->is_finished = false;
-	follower_set_name(&file->origin, file->path);
+	follower_set_origin(follower, file, file->path);
 	if (file->role == NAME_MATCHED) {
 		follower_store_file(follower, file);
 		return;

@@ -43,9 +43,8 @@ static bool awaits_last_line(const struct followed *old, msec now, const struct 
 /* The files of one log are read from the oldest to the newest. NULL: wait for a scan. */
 static struct followed *oldest_ready(const struct follower *follower, msec now, struct followed *file)
 {
-	for (struct followed *other = NULL; (other = follower_next(follower, NULL, other));)
-		if ((other->is_ready || awaits_last_line(other, now, file)) && strcmp(other->origin, file->origin) == 0 &&
-			precedes(other, file))
+	for (struct followed *other = NULL; (other = follower_next(follower, file->origin, other));)
+		if ((other->is_ready || awaits_last_line(other, now, file)) && precedes(other, file))
 			file = other;
 	return !file->is_ready || (file->position.offset == 0 && follower->scan_at == 0) ? NULL : file;
 }

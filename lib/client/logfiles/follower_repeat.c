@@ -48,8 +48,10 @@ static bool is_part_of(struct follower *follower, const struct followed *file, c
 
 bool follower_only_repeats(struct follower *follower, msec now, const struct followed *file)
 {
+	const char *log = rotated_name_has_backup_word(file->path) ? NULL : file->path;
+
 	for (const struct followed *known = NULL;
-		file->role == NAME_MATCHED && (known = follower_next(follower, NULL, known));) {
+		file->role == NAME_MATCHED && (known = follower_next(follower, log, known));) {
 		if (known == file || (known->state == FOLLOWED_COPY && follower_is_rotated(known)))
 			continue;
 		if (rotated_name_is_backup(file->path, known->origin) && is_part_of(follower, file, known))

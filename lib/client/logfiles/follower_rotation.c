@@ -50,8 +50,9 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 	file->state = FOLLOWED_NEW;
 	if (file->facts.is_damaged && file->facts.size == 0) /* it would be a prefix of every file */
 		return;
+	struct queue keys = follower_related_keys(file->path);
 	for (struct followed *original = NULL;
-		(original = follower_next(follower, NULL, original)) && file->state == FOLLOWED_NEW;) {
+		(original = follower_next_related(follower, &keys, original)) && file->state == FOLLOWED_NEW;) {
 		const char *name = follower_is_in_transit(original) ? original->origin : original->path;
 
 		if (original == file || original->handle < 0 ||
@@ -59,7 +60,7 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 			continue;
 		if (file->role == NAME_MATCHED && rotated_name_shares_directory(file->path, name) &&
 			!follower_is_own_log(follower, file->path, name))
-			follower_set_name(&file->origin, name);
+			follower_set_origin(follower, file, name);
 		if ((file->packing != PACKING_NONE ? file->facts.modified : file->facts.born) < original->facts.born ||
 			!follower_is_prefix(follower, file, original))
 			continue;
@@ -72,6 +73,7 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 		if (file->facts.size > original->position.offset)
 			original->has_unread_copy = true;
 	}
+	queue_fini(&keys);
 	if (file->state == FOLLOWED_NEW && follower_only_repeats(follower, now, file))
 		file->state = FOLLOWED_COPY;
 }
@@ -167,7 +169,7 @@ static void skip_earlier_copies(struct follower *follower, msec now, const struc
 			(follower_is_prefix(follower, file, successor) || follower_is_prefix(follower, successor, file));
 		struct file_position end = follower_end_of(follower, file);
 		if (!follower_check_error(follower, now, file) && is_copy) {
-			follower_set_name(&file->origin, old->origin);
+			follower_set_origin(follower, file, old->origin);
 			follower_place(follower, file, ++follower->last_id, &end);
 		}
 	}
@@ -191,7 +193,7 @@ static bool hand_over(struct follower *follower, msec now, struct followed *old,
 		} else if (is_same) {
 			old->id = 0;
 			follower_close(follower, now, old, FOLLOWED_DROPPED);
-			follower_set_name(&file->origin, old->origin);
+			follower_set_origin(follower, file, old->origin);
 			follower_place(follower, file, id, &position);
 			skip_earlier_copies(follower, now, old, file);
 			if (file->role == NAME_OTHER)
@@ -216,19 +218,20 @@ static bool predates_pattern(const struct follower *follower, const struct follo
 }
 
 /* An unread log must not hide its copy, which may be compressed before the next start (follower_known_until). */
-static uint64_t time_before_copies(const struct follower *follower, const struct followed *file)
+static uint64_t time_before_copies(const struct queue *copies, const struct followed *file)
 {
 	uint64_t time = follower_is_rotated(file) ? file->facts.modified : file->scanned_time;
+	const struct followed *const *copy = copies->item;
 
-	for (const struct followed *copy = NULL; (copy = follower_next(follower, NULL, copy));)
-		if (copy->state == FOLLOWED_COPY && copy->facts.modified - 1 < time && derives_from(copy, file->path))
-			time = copy->facts.modified - 1;
+	for (size_t i = 0; i < copies->count; i++)
+		if (copy[i]->state == FOLLOWED_COPY && copy[i]->facts.modified - 1 < time && derives_from(copy[i], file->path))
+			time = copy[i]->facts.modified - 1;
 	return time;
 }
 
-static void admit(struct follower *follower, msec now, struct followed *file)
+static void admit(struct follower *follower, msec now, struct followed *file, const struct queue *copies)
 {
-	struct file_position position = {.modified = time_before_copies(follower, file)};
+	struct file_position position = {.modified = time_before_copies(copies, file)};
 	bool is_decided = true;
 
 	if (file->role == NAME_OTHER || (file->state == FOLLOWED_COPY && file->role == NAME_NONE && file->facts.is_deleted))
@@ -253,6 +256,19 @@ static void admit(struct follower *follower, msec now, struct followed *file)
 	follower_check_name(follower, file);
 }
 
+static void admit_all(struct follower *follower, msec now)
+{
+	struct queue copies = {0};
+
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i]->state == FOLLOWED_COPY)
+			*(struct followed **)queue_put(&copies, sizeof(struct followed *)) = follower->file[i];
+	for (size_t i = 0; i < follower->files; i++)
+		if (is_unplaced(follower->file[i]))
+			admit(follower, now, follower->file[i], &copies);
+	queue_fini(&copies);
+}
+
 /* Copies are detected before truncations. In the other order, a truncation between the two steps would make the copy look like
  * a new file while the original still had the position. */
 void follower_place_new(const struct directory_scan *scan)
@@ -272,8 +288,7 @@ void follower_place_new(const struct directory_scan *scan)
 			detect_truncation(follower, now, follower->file[i]);
 	if (follower->files > 0)
 		qsort(follower->file, follower->files, sizeof(struct followed *), compare_age);
-	for (size_t i = 0; i < follower->files; i++)
-		follower->file[i]->index = i;
+	follower_index_all(follower);
 	follower_place_archives(scan);
 	for (struct followed *old = NULL; (old = follower_next(follower, NULL, old));) {
 		if (!needs_successor(old) || hand_over(follower, now, old, false))
@@ -284,9 +299,7 @@ void follower_place_new(const struct directory_scan *scan)
 			(void)hand_over(follower, now, old, true);
 	}
 	follower_adopt_olddirs(scan);
-	for (size_t i = 0; i < follower->files; i++)
-		if (is_unplaced(follower->file[i]))
-			admit(follower, now, follower->file[i]);
+	admit_all(follower, now);
 }
 
 /* ---- old files ---- */

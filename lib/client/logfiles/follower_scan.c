@@ -63,6 +63,7 @@ static void add_names(struct directory_scan *scan, struct queue *names)
 			free_name(&scan->name[scan->names]);
 		}
 	qsort(scan->name, scan->names, sizeof *scan->name, compare_names);
+	follower_index_names(scan);
 	queue_fini(names);
 }
 
@@ -185,11 +186,11 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 		file->rotation_scan = scan->follower->scans;
 	if (role == NAME_OTHER)
 		follower_note_move(scan->follower, file);
-	follower_set_name(&file->path, name->listed.path);
+	follower_set_path(scan->follower, file, name->listed.path);
 	if (role == NAME_ROTATED)
-		follower_set_name(&file->origin, name->origin);
+		follower_set_origin(scan->follower, file, name->origin);
 	else if (role == NAME_MATCHED && !rotated_name_derives(file->path, file->origin))
-		follower_set_name(&file->origin, file->path);
+		follower_set_origin(scan->follower, file, file->path);
 	if (file->id != 0)
 		follower_store_file(scan->follower, file);
 }
@@ -266,6 +267,17 @@ static bool may_hold(const struct scanned_name *name, const struct followed *fil
 	return strcmp(path, file->path) == 0 || rotated_name_derives(path, file->origin);
 }
 
+static bool may_hold_wanted(const struct follower *follower, const struct scanned_name *name)
+{
+	struct queue keys = follower_related_keys(name->listed.path);
+	const struct followed *file = follower_next_related(follower, &keys, NULL);
+
+	while (file && !(may_hold(name, file) && follower_wants(follower, file->origin)))
+		file = follower_next_related(follower, &keys, file);
+	queue_fini(&keys);
+	return file != NULL;
+}
+
 static bool has_archive(const struct directory_scan *scan, const struct listed_file *file)
 {
 	size_t size = strlen(file->path);
@@ -284,9 +296,8 @@ uint64_t follower_newest_archive(const struct directory_scan *scan, const char *
 {
 	uint64_t newest = 0;
 
-	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
-		if (name->origin && name->listed.facts.modified > newest && strcmp(name->origin, log) == 0 &&
-			rotated_name_is_compressed(name->listed.path))
+	for (const struct scanned_name *name = NULL; (name = follower_next_rotated(scan, log, name));)
+		if (name->listed.facts.modified > newest && rotated_name_is_compressed(name->listed.path))
 			newest = name->listed.facts.modified;
 	return newest;
 }
@@ -312,9 +323,7 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 			return;
 		is_needed = true;
 	}
-	for (size_t i = 0; i < follower->files && !is_needed; i++)
-		is_needed = may_hold(name, follower->file[i]) && follower_wants(follower, follower->file[i]->origin);
-	if (!is_needed || !open_name(scan, name, &handle))
+	if ((!is_needed && !may_hold_wanted(follower, name)) || !open_name(scan, name, &handle))
 		return;
 	if (packing != PACKING_NONE && follower->options.ops->unpack(follower->options.files, handle) != 0) {
 		follower->options.ops->close(follower->options.files, handle);
@@ -332,8 +341,8 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	file->archived = name->role == NAME_MATCHED ? follower_newest_archive(scan, name->listed.path) : 0;
 	file->has_archive = follower->scans > 1 && name->origin && has_archive(scan, &name->listed);
 	file->changed_at = scan->now;
-	follower_set_name(&file->path, name->listed.path);
-	follower_set_name(&file->origin, is_rotated ? name->origin : name->listed.path);
+	follower_set_path(follower, file, name->listed.path);
+	follower_set_origin(follower, file, is_rotated ? name->origin : name->listed.path);
 	if (name->evidence == EVIDENCE_ASSUMED && !follower_is_beside_generation(follower, file))
 		file->evidence = EVIDENCE_ASSUMED;
 }

@@ -173,14 +173,15 @@ static void get_file(struct cbor *in, enum stored_change kind, struct followed *
 
 static struct followed *file_of(struct follower *follower, uint64_t id, bool may_add)
 {
-	for (size_t i = 0; id <= follower->last_id && i < follower->files; i++)
-		if (follower->file[i]->id == id)
-			return follower->file[i];
+	for (struct followed *known = NULL; (known = follower_next_by_number(follower, id, known));)
+		if (known->id == id)
+			return known;
 	if (id == 0 || !may_add)
 		return NULL;
 	struct followed *file = follower_add(follower);
 	file->id = id;
 	file->changed_at = MSEC_NEVER;
+	follower_index(follower, file);
 	follower->last_id = id > follower->last_id ? id : follower->last_id;
 	return file;
 }

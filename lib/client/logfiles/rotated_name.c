@@ -55,17 +55,27 @@ bool rotated_name_shares_olddir(const char *a, const char *b)
 		(year && strncmp(a, b, (size_t)(year - a) + strlen("/20")) == 0 && rotated_name_differs_in_digits(a, b));
 }
 
-bool rotated_name_is_backup(const char *path, const char *origin)
+static bool adds_backup_word(const char *text, const char *original)
 {
 	static const char *const word[] = {"~", "backup", "bak", "copy", "Copy", "old", "orig", "save"};
-	size_t stem = (size_t)(rotated_name_extension(origin) - origin);
 
-	if (strncmp(path, origin, stem) != 0 || !strchr(SEPARATORS " ~", path[stem]) || strchr(path + stem, '/'))
-		return false;
 	for (size_t i = 0; i < sizeof word / sizeof word[0]; i++)
-		if (strstr(path + stem, word[i]) && !strstr(origin + stem, word[i]))
+		if (strstr(text, word[i]) && !strstr(original, word[i]))
 			return true;
 	return false;
+}
+
+bool rotated_name_has_backup_word(const char *path)
+{
+	return adds_backup_word(rotated_name_base(path), "");
+}
+
+bool rotated_name_is_backup(const char *path, const char *origin)
+{
+	size_t stem = (size_t)(rotated_name_extension(origin) - origin);
+
+	return strncmp(path, origin, stem) == 0 && strchr(SEPARATORS " ~", path[stem]) && !strchr(path + stem, '/') &&
+		adds_backup_word(path + stem, origin + stem);
 }
 
 bool rotated_name_is_compressed(const char *path)
@@ -143,6 +153,30 @@ bool rotated_name_derives(const char *path, const char *origin)
 		size -= strlen(".gz");
 	return size > base_size && is_number_or_date(name + stem, size - base_size) &&
 		strncmp(name + stem + size - base_size, base + stem, base_size - stem) == 0;
+}
+
+static void add_source(struct buffer *out, struct bytes stem, struct bytes extension)
+{
+	buffer_append(out, stem);
+	buffer_append(out, extension);
+	buffer_append(out, bytes_of("", 1));
+}
+
+/* Each form of rotated_name_derives keeps the name up to a separator, and then nothing, or an extension. */
+void rotated_name_list_sources(const char *path, struct buffer *out)
+{
+	const char *name = rotated_name_base(path), *last = rotated_name_extension(name);
+	const char *inner = rotated_name_is_gzip(name) ? memrchr(name, '.', (size_t)(last - name)) : NULL;
+
+	for (const char *at = name; (at = strpbrk(at, SEPARATORS "~")); at++) {
+		struct bytes stem = bytes_of(name, (size_t)(at - name));
+
+		add_source(out, stem, bytes_of_text(""));
+		if (at < last && *last != '\0')
+			add_source(out, stem, bytes_of_text(last));
+		if (inner && at < inner)
+			add_source(out, stem, bytes_of(inner, (size_t)(last - inner)));
+	}
 }
 
 bool rotated_name_is_plain(const char *path, const char *origin)

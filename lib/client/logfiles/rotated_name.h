@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "core/base/bytes.h"
+
 /*
  * Returns the path before the rotation, which the caller frees, or NULL if the name is not that of a rotated file. Rotation
  * adds ".N" or a date, at the end or before the extension: app.log.1, app.log-20260131, app.1.log, app-2026-01-31.log. A
@@ -15,8 +17,11 @@
 char *rotated_name_origin(const char *path, size_t n);
 /* Whether the file name is a rotated form of the origin's, or extends it as app.log.old does. Directories are ignored. */
 bool rotated_name_derives(const char *path, const char *origin);
+/* Appends file names, each with its NUL. Those from which `path` derives are among them. */
+void rotated_name_list_sources(const char *path, struct buffer *out);
 bool rotated_name_is_plain(const char *path, const char *origin); /* ORIGIN.N or ORIGIN-DATE, compressed or not */
 bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log~ or app-backup.log beside app.log */
+bool rotated_name_has_backup_word(const char *path); /* false: it is no backup of any origin */
 bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all; a final .gz is ignored */
 bool rotated_name_is_compressed(const char *path);
 bool rotated_name_is_gzip(const char *path);

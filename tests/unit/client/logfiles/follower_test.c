@@ -750,6 +750,42 @@ static void an_empty_log_that_is_copied_and_then_renamed_stays_in_order(void **s
 	EXPECT("1|2|3|");
 }
 
+static bool lists_source(const char *path, const char *source)
+{
+	struct buffer names = {0};
+	bool is_listed = false;
+
+	rotated_name_list_sources(path, &names);
+	for (size_t at = 0; at < names.size; at += strlen((const char *)names.data + at) + 1)
+		is_listed |= strcmp((const char *)names.data + at, source) == 0;
+	buffer_fini(&names);
+	return is_listed;
+}
+
+/* The index of the files finds a log only through these names. */
+static void the_sources_of_a_name_include_all_from_which_it_derives(void **state)
+{
+	static const char *const part[] = {"", "a", ".log", ".1", "-20260131", "_x", "~", ".gz", "."};
+	enum { PARTS = sizeof part / sizeof part[0], SOURCES = PARTS * PARTS * PARTS };
+	size_t derived = 0;
+
+	(void)state;
+	for (size_t i = 0; i < (size_t)SOURCES * SOURCES; i++) {
+		const char *of[6];
+		char source[64], name[64];
+
+		for (size_t n = 0, rest = i; n < 6; n++, rest /= PARTS)
+			of[n] = part[rest % PARTS];
+		snprintf(source, sizeof source, "%s%s%s", of[0], of[1], of[2]);
+		snprintf(name, sizeof name, "/d.d/%s%s%s%s%s%s", of[0], of[1], of[3], of[2], of[4], of[5]);
+		if (rotated_name_derives(name, source)) {
+			assert_true(lists_source(name, source));
+			derived++;
+		}
+	}
+	assert_true(derived > SOURCES);
+}
+
 static void rotated_names_have_a_number_or_a_date(void **state)
 {
 	static const char *const rotated[] = {"/a.log.1", "/a.log.12", "/a.log-20260131", "/a.log.2026-01-31", "/a.1.log",
@@ -897,6 +933,7 @@ int main(void)
 		TEST(a_rotated_file_may_be_copied_and_truncated_again),
 		TEST(an_empty_log_that_is_copied_and_then_renamed_stays_in_order),
 		TEST(rotated_names_have_a_number_or_a_date),
+		TEST(the_sources_of_a_name_include_all_from_which_it_derives),
 		TEST(an_empty_log_that_may_have_been_copied_far_away_is_reported),
 		TEST(a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop),
 		TEST(a_power_cut_keeps_every_line_before_a_position),

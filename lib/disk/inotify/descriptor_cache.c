@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/base/minmax.h"
 #include "disk/inotify/gzip_reader.h"
 #include "io/os/file.h"
 
@@ -102,12 +103,13 @@ int descriptor_cache_open(struct descriptor_cache *cache, const char *path, int 
 {
 	struct cached_file file = {.fd = -1};
 	int error = acquire(cache, path, &file);
-	size_t at = 0;
+	size_t at = cache->first_free;
 
 	if (error != 0)
 		return error;
 	while (at < cache->files && cache->file[at].path)
 		at++;
+	cache->first_free = at + 1;
 	if (at == cache->files)
 		cache->file = memory_grow(cache->file, &cache->capacity, ++cache->files, sizeof file);
 	set_path(&file, path);
@@ -191,7 +193,7 @@ int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t o
 	if (cache->file[handle].gzip)
 		return gzip_reader_read(cache->file[handle].gzip, fd, offset, size, out);
 	buffer_clear(out);
-	return lseek(fd, (off_t)offset, SEEK_SET) < 0 ? errno : file_read(fd, size, out);
+	return file_read_at(fd, offset, size, out);
 }
 
 void descriptor_cache_require_sync(struct descriptor_cache *cache, int handle, struct sync_set *set)
@@ -209,6 +211,7 @@ void descriptor_cache_close(struct descriptor_cache *cache, int handle)
 	gzip_reader_free(cache->file[handle].gzip);
 	memory_free(cache->file[handle].path);
 	cache->file[handle].path = NULL;
+	cache->first_free = u64_min(cache->first_free, (size_t)handle);
 }
 
 void descriptor_cache_find_renamed(struct descriptor_cache *cache, const struct listed_file *listed, size_t count)

@@ -15,6 +15,7 @@
 struct descriptor_cache {
 	struct cached_file *file; /* by handle */
 	size_t files, capacity;
+	size_t first_free; /* no lower handle is free */
 	size_t open, open_max; /* descriptors */
 	atomic_bool is_cancelled; /* any thread may set it; unpacking then fails with ECANCELED */
 };

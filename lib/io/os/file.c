@@ -15,11 +15,15 @@
 
 #define READ_SIZE (1u << 20)
 
-int file_read(int fd, size_t most, struct buffer *out)
+/* offset: -1 for the position of the descriptor. */
+static int read_from(int fd, off_t offset, size_t most, struct buffer *out)
 {
+	const size_t first = out->size;
+
 	while (most > 0) {
 		size_t start = out->size, room = u64_min(most, READ_SIZE);
-		ssize_t got = read(fd, buffer_extend(out, room), room);
+		uint8_t *into = buffer_extend(out, room);
+		ssize_t got = offset < 0 ? read(fd, into, room) : pread(fd, into, room, offset + (off_t)(start - first));
 
 		out->size = start + (got > 0 ? (size_t)got : 0);
 		most -= out->size - start;
@@ -29,6 +33,16 @@ int file_read(int fd, size_t most, struct buffer *out)
 			return errno;
 	}
 	return 0;
+}
+
+int file_read(int fd, size_t most, struct buffer *out)
+{
+	return read_from(fd, -1, most, out);
+}
+
+int file_read_at(int fd, uint64_t offset, size_t most, struct buffer *out)
+{
+	return offset > INT64_MAX ? EINVAL : read_from(fd, (off_t)offset, most, out);
 }
 
 int file_read_path(const char *path, size_t most, struct buffer *out)

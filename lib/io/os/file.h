@@ -10,6 +10,7 @@
 
 /* Appends to `out` until the end of the file, but at most `most` bytes. Up to 1 MiB, the buffer grows only once. */
 int file_read(int fd, size_t most, struct buffer *out);
+int file_read_at(int fd, uint64_t offset, size_t most, struct buffer *out); /* leaves the position of `fd` */
 int file_read_path(const char *path, size_t most, struct buffer *out);
 int file_write(int fd, struct bytes data);
 

@@ -16,6 +16,7 @@
 
 #define PATIENCE 2000            /* msec for all participants to answer, and until a bound one asks for news */
 #define ASK_EVERY 1000
+#define REPEAT_AFTER 20          /* msec until the first repetition of a proposal; each interval doubles */
 #define SETTLE_MAX 3             /* delays, however often the candidates change */
 #define MISSING_MAX 10           /* delays, for peers that should be there */
 
@@ -361,26 +362,40 @@ void genesis_durable(struct genesis *genesis)
 	genesis->seals = false;
 }
 
-static void propose(struct genesis *genesis, msec now, struct ranked *ranked, size_t count)
+/* A proposal is dropped if it arrives before the participant has finished its side of the bond, so it is repeated. */
+static void send_birth(struct genesis *genesis, msec now)
 {
 	struct buffer proposal = {0};
-	struct group_message message = {.kind = MESSAGE_BIRTH};
+	msec waited = now - (genesis->act_at - PATIENCE);
 
-	choose(genesis, ranked, count, &genesis->birth);
-	encode_birth(&genesis->birth, rng_next(&genesis->rng), &proposal);
-	message.lineage = genesis->birth.lineage = lineage_of(genesis, now, buffer_bytes(&proposal));
-	message.bytes = buffer_bytes(&proposal);
+	encode_birth(&genesis->birth, genesis->nonce, &proposal);
+	struct group_message message = {.kind = MESSAGE_BIRTH, .lineage = genesis->birth.lineage,
+		.bytes = buffer_bytes(&proposal)};
 	for (size_t i = 0; i < genesis->birth.count; i++) {
-		struct genesis_participant *participant = &genesis->birth.participant[i];
+		const struct genesis_participant *participant = &genesis->birth.participant[i];
 
-		participant->is_ready = is_self(genesis, participant);
 		if (!participant->is_ready)
 			put_out(genesis, &(struct genesis_output){.kind = GENESIS_SEND, .to = participant->member.peer,
 				.payload = group_wire_encode(&message)});
 	}
 	buffer_fini(&proposal);
+	genesis->repeat_at = now + waited + REPEAT_AFTER;
+}
+
+static void propose(struct genesis *genesis, msec now, struct ranked *ranked, size_t count)
+{
+	struct buffer proposal = {0};
+
+	choose(genesis, ranked, count, &genesis->birth);
+	genesis->nonce = rng_next(&genesis->rng);
+	encode_birth(&genesis->birth, genesis->nonce, &proposal);
+	genesis->birth.lineage = lineage_of(genesis, now, buffer_bytes(&proposal));
+	buffer_fini(&proposal);
+	for (size_t i = 0; i < genesis->birth.count; i++)
+		genesis->birth.participant[i].is_ready = is_self(genesis, &genesis->birth.participant[i]);
 	genesis->state = GENESIS_PROPOSING;
 	genesis->act_at = now + PATIENCE;
+	send_birth(genesis, now);
 	seal_if_ready(genesis);
 }
 
@@ -460,6 +475,8 @@ void genesis_tick(struct genesis *genesis, msec now)
 		propose(genesis, now, ranked, count);
 	} else if (genesis->state == GENESIS_PROPOSING && now >= genesis->act_at) {
 		abandon(genesis, now);
+	} else if (genesis->state == GENESIS_PROPOSING && now >= genesis->repeat_at) {
+		send_birth(genesis, now);
 	} else if (genesis->state == GENESIS_BOUND && now >= genesis->act_at) {
 		say_to_all(genesis, MESSAGE_BIRTH_ASK);
 		genesis->act_at = now + ASK_EVERY;
@@ -471,6 +488,8 @@ msec genesis_deadline(const struct genesis *genesis)
 	struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
 	size_t count;
 
+	if (genesis->state == GENESIS_PROPOSING)
+		return msec_min(genesis->act_at, genesis->repeat_at);
 	return genesis->state == GENESIS_WAITING ? propose_at(genesis, ranked, &count) : genesis->act_at;
 }
 

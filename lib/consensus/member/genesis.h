@@ -88,6 +88,8 @@ struct genesis {
 	bool promised;                   /* BOUND: we promised to refuse the seal */
 	bool seals;                      /* OVER: the lineage began here, and the others are to hear of it */
 	msec act_at;                     /* PROPOSING: when to give up; BOUND: when to ask */
+	msec repeat_at;                  /* PROPOSING: when to send BIRTH again to participants that are not ready */
+	uint64_t nonce;                  /* PROPOSING: of the proposal */
 	struct id refused[GENESIS_REFUSED_MAX];   /* lineages that we never join */
 	size_t refused_next;
 	struct queue outputs;            /* struct genesis_output */

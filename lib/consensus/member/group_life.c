@@ -84,6 +84,9 @@ static bool take_genesis(struct group *group)
 	if (group->unborn && raft_durable(group->raft) > 0) {
 		group->unborn = false;
 		group->hello_version++;
+		/* The founders of a placed store have not waited to settle, so an election delay would be most of a `create`. */
+		if (group->genesis.seals && group->genesis.options.is_exact)
+			raft_election_start(group->raft, group->now);
 		genesis_durable(&group->genesis);
 	}
 	while (genesis_next(&group->genesis, &output)) {

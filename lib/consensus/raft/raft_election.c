@@ -72,6 +72,11 @@ void raft_election_soon(struct raft *raft)
 	raft->election_at = msec_min(raft->election_at, raft->now + wait);
 }
 
+void raft_election_start(struct raft *raft, msec now)
+{
+	raft->election_at = msec_min(raft->election_at, now);
+}
+
 static bool is_forced(const struct raft *raft)
 {
 	return raft->now < raft->forced_until;

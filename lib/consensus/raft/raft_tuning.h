@@ -15,6 +15,7 @@ extern const struct raft_timing raft_timing_wan;
 
 /* Sets the factor by which a reluctant member multiplies its election timeout, from 2 to RAFT_RELUCTANCE_MAX. */
 void raft_election_set_reluctance(struct raft *raft, unsigned factor);
+void raft_election_start(struct raft *raft, msec now); /* at the next tick, as after an election timeout */
 
 /* Whether a member whose own vote is a quorum may lead. Its owner may know that its log is an old copy. */
 enum raft_sole_voter { SOLE_VOTER_LEADS, SOLE_VOTER_WAITS };

@@ -311,6 +311,28 @@ static size_t run_until_bound(struct room *room)
 	return 0;
 }
 
+static void a_dropped_proposal_is_repeated_without_a_new_attempt(void **unused)
+{
+	struct room room;
+	struct id lineage;
+	size_t proposer;
+
+	(void)unused;
+	room_init(&room, 3, 3);
+	room.lost[MESSAGE_BIRTH] = true;
+	for (size_t n = 0; n < 3; n++)
+		enter(&room, n);
+	run(&room, DELAY + 1);
+	room.lost[MESSAGE_BIRTH] = false;
+	for (proposer = 0; room.place[proposer].genesis.state != GENESIS_PROPOSING; proposer++)
+		assert_true(proposer < 2);
+	lineage = room.place[proposer].genesis.birth.lineage;
+	run(&room, DELAY / 2);
+	expect_one(&room, 3, 3);
+	assert_true(id_equal(&room.place[0].lineage, &lineage));
+	room_fini(&room);
+}
+
 static void who_is_bound_waits_for_the_word_of_the_proposer(void **unused)
 {
 	struct room room;
@@ -553,6 +575,7 @@ int main(void)
 		cmocka_unit_test(observers_and_joiners_take_no_part),
 		cmocka_unit_test(waits_for_those_that_should_be_here),
 		cmocka_unit_test(no_answer_is_a_new_attempt),
+		cmocka_unit_test(a_dropped_proposal_is_repeated_without_a_new_attempt),
 		cmocka_unit_test(who_is_bound_waits_for_the_word_of_the_proposer),
 		cmocka_unit_test(who_missed_the_seal_takes_it_from_another),
 		cmocka_unit_test(nobody_hears_of_it_before_it_is_written_down),

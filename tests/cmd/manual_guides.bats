@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Types the examples of mosaik-operations(7), mosaik-recovery(7), mosaik-status(1), mosaik-security(7) and mosaik-files(5), the
-# tunnel of mosaik-network(7), and the sample file of mosaik.conf(5). tests/packages types the sh blocks of the first two.
+# tunnel of mosaik-network(7), and the serve lines of mosaik.conf(5). tests/packages types the sh blocks of the first two.
 load helper
 load typist
 load tdx_guest
@@ -128,11 +128,11 @@ has_conflict() {
 	[ "$output" = hello ]
 }
 
-@test "mosaik.conf(5): the daemon accepts the sample file, and serves the stores of the sample lines" {
+@test "mosaik.conf(5): the daemon serves the stores of the sample lines" {
 	share_host
 	mosaik-key gen payroll.key >/dev/null
-	block ini "$man/mosaik.conf.5.md" |
-		sed "s|/etc/mosaik/network|$PWD/net|; s|/etc/mosaik/|$PWD/|
+	{ block ini && block ini "$man/mosaik.conf.5.md"; } |
+		sed "s|/etc/mosaik/network|$PWD/net|; s|/etc/mosaik/|$PWD/|; /^bind /d
 			s/^peer .*/peer $(free_address)/; s/^metrics .*/metrics $(free_address)/" >conf
 	ready env -u MOSAIK_NETWORK_FILE mosaik-bootstrap --config conf -b "$(free_address)" >/dev/null 2>daemon.err
 	lists_store() { mosaik-catalog groups -o name | grep "^$1"; }

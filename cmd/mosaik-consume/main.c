@@ -26,6 +26,7 @@
 #include "cmd/shared/session/refusal.h"
 #include "io/os/stdio.h"
 #include "io/runtime/runtime.h"
+#include "node/node_lookup.h"
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
 #define ANSWER_WITHIN 3000         /* msec for the sources to confirm that they have no record */
@@ -830,6 +831,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	options.criteria = buffer_bytes(&consume->criteria);
 	session_open(&consume->session, &(struct session_options){.common = &settings->common, .program = &program,
 		.self = consume, .record_max = settings->max_record, .shares = settings->last > 0 && settings->last <= FEW_RECORDS});
+	node_lookup_start_early(consume_node(consume));
 	consume->last_record_at = consume->session.started_at + msec_max(0, FIRST_IDLE_MIN - settings->idle);
 	consume->output = output_open(runtime_loop(consume->session.runtime), STDOUT_FILENO, on_output, consume);
 	output_require_name(consume->output);

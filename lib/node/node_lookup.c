@@ -29,3 +29,8 @@ struct blob *node_lookup_hello(const struct node *node, struct bytes query)
 	excerpt_free(excerpt);
 	return hello;
 }
+
+void node_lookup_start_early(struct node *node)
+{
+	exchange_start_early(node->exchange);
+}

@@ -16,4 +16,7 @@ struct bytes node_lookup_query(const struct node *node); /* encoded, for our hel
 /* Returns what our hello presents to a client with this query; the caller drops it. NULL: the entry of node_hello. */
 struct blob *node_lookup_hello(const struct node *node, struct bytes query);
 
+/* For a new node whose user waits for the catalog: it requests that from its first neighbour without the usual delay. */
+void node_lookup_start_early(struct node *node);
+
 #endif

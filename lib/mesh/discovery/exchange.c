@@ -414,8 +414,8 @@ void exchange_neighbour_up(struct exchange *exchange, msec now, const struct id 
 	neighbour = memory_new(sizeof(*neighbour));
 	neighbour->due_at = MSEC_NEVER;
 	id_table_put(&exchange->neighbours, peer, neighbour);
-	if (exchange->counters.completed == 0 && exchange->neighbours.count == 1)
-		set_due(exchange, neighbour, exchange->now);   /* a new node needs the catalog before it can do anything */
+	if (exchange->is_eager && exchange->counters.completed == 0 && exchange->neighbours.count == 1)
+		set_due(exchange, neighbour, exchange->now);
 	else if (exchange->pace == EXCHANGE_PACE_OVERLOADED && exchange->counters.completed > 0)
 		exchange_hurry(exchange, now);
 	else
@@ -438,6 +438,11 @@ void exchange_neighbour_down(struct exchange *exchange, const struct id *peer, s
 			exchange_session_close(exchange, session, OK, out);
 	}
 	memory_free(id_table_remove(&exchange->neighbours, &gone));
+}
+
+void exchange_start_early(struct exchange *exchange)
+{
+	exchange->is_eager = true;
 }
 
 void exchange_hurry(struct exchange *exchange, msec now)

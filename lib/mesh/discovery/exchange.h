@@ -75,6 +75,7 @@ void exchange_neighbour_down(struct exchange *exchange, const struct id *peer, s
  * neighbour due as soon as the rest of that news has come; otherwise it would spread at the pace of a random walk.
  */
 void exchange_hurry(struct exchange *exchange, msec now);
+void exchange_start_early(struct exchange *exchange);   /* the first round begins as soon as there is a neighbour */
 
 enum exchange_pace {
 	EXCHANGE_PACE_NORMAL,

@@ -74,6 +74,7 @@ struct exchange {
 	msec round_at;                 /* when a random neighbour is next drawn for a round */
 	msec due_at;                   /* the earliest due_at of a neighbour */
 	enum exchange_pace pace;
+	bool is_eager;                 /* see exchange_start_early */
 	bool keeps;                    /* guests: the next of their links whose round ends is kept */
 	struct exchange_session *kept;   /* that link; NULL: none */
 	struct buffer query;           /* guests: see exchange_set_query */

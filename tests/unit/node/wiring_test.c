@@ -2,6 +2,7 @@
  * wiring_test.c - a fact of one machine becomes a verb of another, seen from outside: what a node does next.
  */
 #include "tests/unit/node/lone.h"
+#include "node/node_lookup.h"
 
 #include "mesh/discovery/broadcast.h"
 #include "streams/protocol/stream_wire.h"
@@ -383,6 +384,26 @@ static void expect_fact(struct lone *lone, int kind, unsigned peer, enum error r
 	assert_int_equal(fact.reason, reason);
 }
 
+static void a_waiting_node_requests_the_catalog_at_once(void **state)
+{
+	struct lone *lone = lone_new();
+	struct effect effect;
+	size_t requests = 0;
+
+	(void)state;
+	node_lookup_start_early(lone->node);
+	for (unsigned peer = 1; peer <= 2; peer++) {
+		lone_hear(lone, &(struct saying){.peer = peer});
+		node_linked(lone->node, lone->now, PROTOCOL_ANNOUNCE,
+			&(struct link){.id = 2 * peer - 1, .peer = fake_pair(peer).public_key});
+	}
+	node_tick(lone->node, lone->now);
+	for (; node_next_effect(lone->node, &effect); effect_drop(&effect))
+		requests += effect.kind == EFFECT_CONNECT && effect.protocol == PROTOCOL_CATALOG_SYNC;
+	assert_int_equal(requests, 1);
+	lone_free(lone);
+}
+
 static void a_new_neighbour_is_compared_with(void **state)
 {
 	struct lone *lone = lone_new();
@@ -491,6 +512,7 @@ int main(void)
 		cmocka_unit_test(an_end_outlives_a_doubt_but_not_a_new_start),
 		cmocka_unit_test(a_doubted_peer_that_is_purged_leaves_nothing_behind),
 		cmocka_unit_test(a_purge_of_a_crowd_is_not_lost),
+		cmocka_unit_test(a_waiting_node_requests_the_catalog_at_once),
 		cmocka_unit_test(a_new_neighbour_is_compared_with),
 		cmocka_unit_test(a_bootstrap_dial_that_fails_is_told),
 		cmocka_unit_test(news_from_a_hello_are_passed_on),

@@ -121,11 +121,16 @@ static bool check_limits(const struct gateway *gateway, const struct http_reques
 	return !gateway->runner.is_stopping || api_fail(error, 503, "stopping", "the gateway is stopping");
 }
 
+static size_t count_open(const struct gateway *gateway)
+{
+	return http_server_exchanges(gateway->server) + gateway->runner.lingering;
+}
+
 static bool check_capacity(const struct gateway *gateway, struct api_error *error)
 {
 	size_t most = gateway->settings.requests_max;
 
-	return http_server_exchanges(gateway->server) < most ||
+	return count_open(gateway) < most ||
 		api_fail(error, 503, "busy", "the gateway has reached its limit of %zu open requests (--max-requests)", most);
 }
 
@@ -134,7 +139,7 @@ static bool check_waiting(const struct gateway *gateway, const struct api_reques
 {
 	size_t most = gateway->settings.requests_max - gateway->settings.requests_max / 4;
 
-	return !api_request_waits(request) || http_server_exchanges(gateway->server) <= most ||
+	return !api_request_waits(request) || count_open(gateway) <= most ||
 		api_fail(error, 503, "busy", "watches and waits are refused beyond %zu open requests (3/4 of --max-requests)",
 			most);
 }
@@ -205,7 +210,7 @@ static void answer_document(struct gateway *gateway, struct http_exchange *excha
 
 	if (is_metrics)
 		monitor_put(&gateway->runner.monitor,
-			(struct monitor_gauges){.requests = http_server_exchanges(gateway->server),
+			(struct monitor_gauges){.requests = count_open(gateway),
 				.requests_max = gateway->settings.requests_max,
 				.is_connected = channel_pool_check(&gateway->runner.channels)},
 			&text);

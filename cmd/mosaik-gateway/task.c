@@ -157,6 +157,7 @@ void task_respond(struct task *task)
 		task_refuse(task->exchange, &task->error, task->effect);
 	}
 	task->exchange = NULL;
+	task->runner->lingering++;
 }
 
 void task_finish(struct task *task)
@@ -486,6 +487,7 @@ void task_runner_add(struct task_runner *runner, struct http_exchange *exchange,
 
 static void free_task(struct task *task)
 {
+	task->runner->lingering -= task->exchange == NULL;
 	free_state(task);
 	task_pass_turn(task);
 	channel_leave(&task->user);

@@ -20,6 +20,7 @@ struct task_runner {
 	msec timeout; /* of a request, apart from its `wait` */
 	bool is_stopping;
 	struct list tasks;
+	size_t lingering; /* tasks that have outlived their response; they still count as open requests */
 	struct heap timers;
 	struct id_table turns; /* the task that has each turn */
 	struct queue publishers; /* idle ones, for handler_append.c */

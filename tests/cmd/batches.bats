@@ -103,6 +103,20 @@ has_failed() { [ "$(failed | jq -c "$1" | tr -d '\n')" = "$2" ]; } # FILTER RESU
 	for_kinds bisects stream queue
 }
 
+@test "with one or two attempts, a bad record fails no other" {
+	spares() {
+		offer 1 2 bad 4
+		background "${worker[@]}" --batch 4 --attempts "$attempts" --reject-on 66 -- sh ../../step
+		eventually has_lines 3 loaded
+		eventually has_failed .status 66
+	}
+	echo 'cat >rows; grep -q bad rows && exit 66; cat rows >>loaded' >step
+	for attempts in 1 2; do
+		mkdir $attempts
+		(cd $attempts && MOSAIK_NETWORK=$MOSAIK_NETWORK-$attempts for_kinds spares stream queue)
+	done
+}
+
 @test "a record that contains the delimiter fails alone, and one that ends with it gets no second one" {
 	refuses() {
 		offer a $'b\nc' $'d\n'

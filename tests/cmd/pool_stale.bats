@@ -203,3 +203,11 @@ is_not_served() { grep "map 'conf' is not served here, because it was recovered 
 	run ! grep 'cannot read' h1.err
 	eventually mosaik status
 }
+
+@test "the stored sample of a record with an heir" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/heir-1.tar.gz" --no-same-owner
+	use_sample_network heir
+	for host in h1 h2 h3; do start "$host" --expect 3; done
+	for host in h2 h3; do eventually is_not_served "$host"; done
+	[ "$(mosaik map get conf k -w "$(scaled 20)")" = new ]
+}

@@ -81,7 +81,6 @@ struct leases_world {
 	struct model_record record[RECORDS];
 	uint64_t offered, ids, tickets, term;
 	msec ttl_max, heal_at;
-	struct sim_event tick;
 	uint64_t *count;
 };
 
@@ -187,16 +186,10 @@ static bool end_attempt(struct leases_world *world, uint64_t offset)
 
 static void send_query(struct leases_world *world, uint64_t id, const struct buffer *query)
 {
-	size_t place = draw(world, world->stream.cluster.members);
-	struct sim_node *node = &world->sim->node[place];
-
-	if (!world->stream.cluster.host[place].group || !node->node || node->paused_until > world->sim->now || query->size == 0)
-		return;
-	group_query(world->stream.cluster.host[place].group, world->sim->now,
-		&(struct group_query){FIRST_TICKET + ++world->tickets * REQUESTS_MAX + id, QUERY_LOCAL,
-			.deadline = world->sim->now + RESEND_AFTER, .query = buffer_bytes(query)});
-	node_group_turn(node->node, world->sim->now, &world->stream.cluster.group);
-	sim_turn(world->sim, node);
+	if (query->size > 0)
+		stream_cluster_query(&world->stream,
+			&(struct group_query){FIRST_TICKET + ++world->tickets * REQUESTS_MAX + id, QUERY_LOCAL,
+				.deadline = world->sim->now + RESEND_AFTER, .query = buffer_bytes(query)});
 }
 
 static void resend(struct leases_world *world, struct model_actor *caller)
@@ -420,26 +413,9 @@ static void start_worker(struct leases_world *world, struct model_actor *worker)
 
 /* ---- the stream and its operator ---- */
 
-/* Each record has the 8 bytes that a simulated journal stores. */
-static void append_records(struct leases_world *world, size_t leader)
+static unsigned digit_of(const void *world, uint64_t offset)
 {
-	struct group *member = world->stream.cluster.host[leader].group;
-	uint64_t first = stream_state_summary(group_state(member))->extents.next;
-	struct buffer records = {0}, append = {0};
-
-	if (first == world->offered)
-		return;
-	for (uint64_t offset = first; offset < world->offered; offset++)
-		cbor_put_bytes(&records,
-			bytes_of((uint8_t[]){'{', '"', 'k', '"', ':', ' ', (uint8_t)('0' + world->record[offset].key), '}'},
-				8));
-	stream_command_encode(&(struct stream_command){STREAM_APPEND, .id = {{1}}, .confirmed = first,
-				      .batch = {first, world->offered - first, .records = buffer_bytes(&records)}},
-		&append);
-	group_propose(member, world->sim->now, 1, buffer_bytes(&append));
-	buffer_fini(&records);
-	buffer_fini(&append);
-	sim_turn(world->sim, &world->sim->node[leader]);
+	return ((const struct leases_world *)world)->record[offset].key;
 }
 
 static void operate(struct leases_world *world, enum group_operation_kind kind)
@@ -505,27 +481,30 @@ static void cause_event(struct leases_world *world)
 
 /* ---- a run ---- */
 
+static bool take_fact(void *self, struct sim_node *node, struct node_fact *fact)
+{
+	struct leases_world *world = self;
+	size_t members = world->stream.cluster.members;
+	bool is_answer = fact->kind == NODE_GROUP && fact->group_fact.kind == GROUP_ANSWER &&
+		fact->group_fact.ticket >= FIRST_TICKET;
+
+	if (is_answer)
+		on_answer(world, &fact->group_fact);
+	else if (node->place >= members && fact->kind == NODE_STREAM && fact->stream.kind == CONSUMER_BATCH)
+		on_batch(world, &world->actor[CALLERS + node->place - members], &fact->stream);
+	return is_answer;
+}
+
 static bool run_node(struct sim *sim, struct sim_node *node)
 {
 	struct leases_world *world = sim->observer;
 	size_t members = world->stream.cluster.members;
 	struct model_actor *worker = node->place >= members ? &world->actor[CALLERS + node->place - members] : NULL;
-	bool had_facts = false;
-	struct node_fact fact;
 
 	if (!worker && !world->stream.disks.host[node->place].replica)
 		return false;
-	while (node_next_fact(node->node, &fact)) {
-		if (fact.kind == NODE_GROUP && fact.group_fact.kind == GROUP_ANSWER && fact.group_fact.ticket >= FIRST_TICKET)
-			on_answer(world, &fact.group_fact);
-		else if (!worker)
-			stream_cluster_on_fact(&world->stream, node->place, &fact);
-		else if (fact.kind == NODE_STREAM && fact.stream.kind == CONSUMER_BATCH)
-			on_batch(world, worker, &fact.stream);
-		blob_drop(fact.stream.message);
-		blob_drop(fact.group_fact.bytes);
-		had_facts = true;
-	}
+	bool had_facts = stream_cluster_take_facts(&world->stream, node, take_fact);
+
 	if (worker)
 		turn_worker(world, worker);
 	else
@@ -545,7 +524,7 @@ static void tick_leader(struct leases_world *world)
 	world->term = world->stream.readers[leader].term;
 	isolate_at_expiry(world, crew, leader);
 	if (draw(world, 10) == 0)
-		append_records(world, leader);
+		stream_cluster_append(&world->stream, leader, world->offered, digit_of);
 }
 
 static void on_tick(struct sim *sim, void *subject)
@@ -561,14 +540,11 @@ static void on_tick(struct sim *sim, void *subject)
 	tick_leader(world);
 	for (size_t n = 0; n < world->callers; n++)
 		tick_caller(world, &world->actor[n]);
-	stream_cluster_step_disks(&world->stream);
-	for (size_t place = 0; place < world->stream.cluster.members; place++)
-		if (sim->node[place].paused_until <= sim->now && stream_cluster_take_due(&world->stream, place))
-			sim_turn(sim, &sim->node[place]);
+	stream_cluster_turn_due(&world->stream);
 	for (size_t n = CALLERS; n < CALLERS + world->workers; n++)
 		if (world->actor[n].holds > 0 && world->actor[n].node->paused_until <= sim->now)
 			sim_turn(sim, world->actor[n].node);
-	sim_at(sim, &world->tick, sim->now + TICK);
+	sim_at(sim, &world->stream.tick, sim->now + TICK);
 }
 
 /* Whether the leader has committed the end of the stream, without an open or failed record. */
@@ -595,7 +571,7 @@ static void play(struct leases_world *world)
 	log_cluster_repair(&world->stream.cluster);
 	for (size_t n = CALLERS; n < CALLERS + world->workers; n++)
 		start_worker(world, &world->actor[n]);
-	sim_at(sim, &world->tick, 0);
+	sim_at(sim, &world->stream.tick, 0);
 	while (!world->has_group && sim->now < FAULTS_UNTIL)
 		sim_run_until(sim, sim->now + 500);
 	operate(world, OPERATION_EDIT);
@@ -640,16 +616,11 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 
 	stream_cluster_open(&world->stream, seed, WORKERS, is_verbose);
 	world->count = count;
-	world->sim = world->stream.cluster.sim;
-	world->sim->program = run_node;
-	world->sim->observer = world;
-	world->sim->options.check_every = 128;
-	world->tick = (struct sim_event){.happen = on_tick, .subject = world};
+	world->sim = stream_cluster_set_world(&world->stream, world, run_node, on_tick);
 	for (size_t n = 0; n < WORKERS; n++)
 		world->actor[CALLERS + n].node = &world->sim->node[world->stream.cluster.members + n];
 	choose_workload(world);
 	play(world);
-	sim_cancel(world->sim, &world->tick);
 	for (size_t n = CALLERS; n < CALLERS + world->workers; n++)
 		sim_crash(world->sim, world->actor[n].node->place, false);
 	const char *failure = stream_cluster_close(&world->stream);

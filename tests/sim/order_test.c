@@ -112,7 +112,6 @@ struct order_world {
 	size_t overwrites; /* of the checkpoint, that an operator has made */
 	msec ended_delays_at; /* when an operator last ended delays, or may have overwritten them */
 	uint64_t term; /* of the leader at the last tick */
-	struct sim_event tick;
 	uint64_t *count;
 };
 
@@ -132,11 +131,6 @@ static void trace(const struct sim_node *node, const char *event, uint64_t numbe
 {
 	if (node->sim->options.log)
 		printf("[%zu] %" PRId64 " *** %s %" PRIu64 "\n", node->place, node->sim->now, event, number);
-}
-
-static bool is_active(const struct sim_node *node)
-{
-	return node->node && node->paused_until <= node->sim->now;
 }
 
 /* ---- the oracle ---- */
@@ -551,13 +545,6 @@ static void tick_producer(struct order_world *world)
 	sim_turn(sim, sim->node);
 }
 
-static void propose(struct order_world *world, size_t leader, struct buffer *command)
-{
-	group_propose(world->stream.cluster.host[leader].group, world->sim->now, 1, buffer_bytes(command));
-	buffer_fini(command);
-	sim_turn(world->sim, &world->sim->node[leader]);
-}
-
 static void tick_leader(struct order_world *world, size_t leader)
 {
 	uint64_t first = stream_state_summary(group_state(world->stream.cluster.host[leader].group))->extents.next;
@@ -570,7 +557,7 @@ static void tick_leader(struct order_world *world, size_t leader)
 	check_committed(world, leader);
 	if (world->edit.size > 0) {
 		world->ended_delays_at = world->sim->now;
-		propose(world, leader, &world->edit);
+		stream_cluster_propose(&world->stream, leader, &world->edit);
 	}
 	if (first == world->offered)
 		return;
@@ -580,7 +567,7 @@ static void tick_leader(struct order_world *world, size_t leader)
 				      .batch = {first, world->offered - first, .records = blob_bytes(records)}},
 		&append);
 	blob_drop(records);
-	propose(world, leader, &append);
+	stream_cluster_propose(&world->stream, leader, &append);
 }
 
 /* ---- the operator ---- */
@@ -620,7 +607,7 @@ static void unblock_keys(struct order_world *world)
 	struct stream_checkpoint stored;
 	size_t leader;
 
-	if (world->producer && is_active(world->sim->node)) {
+	if (world->producer && stream_cluster_is_active(world->sim->node)) {
 		world->has_dismissed |= dismisses;
 		if (dismisses)
 			producer_dismiss(world->producer, &group, 0, 1 + draw(world, KEYS));
@@ -709,7 +696,7 @@ static void disturb_stream(struct order_world *world, struct model_worker *worke
 {
 	size_t leader;
 
-	if (world->producer && is_active(world->sim->node)) {
+	if (world->producer && stream_cluster_is_active(world->sim->node)) {
 		disturb_producer(world);
 	} else if (draw(world, 3) == 0 && stream_cluster_find_leader(&world->stream, &leader)) {
 		world->count[DEPOSALS]++;
@@ -732,7 +719,7 @@ static void disturb_worker(struct order_world *world, struct model_worker *worke
 		sim_pause(world->sim, place, (msec)draw(world, 14000));
 	} else if (kind == 3) {
 		worker->is_stopping = true;
-	} else if (kind == 4 && is_active(worker->node)) {
+	} else if (kind == 4 && stream_cluster_is_active(worker->node)) {
 		(void)node_resubscribe(worker->node->node, world->sim->now, worker->consumer);
 		sim_turn(world->sim, worker->node);
 	} else {
@@ -801,28 +788,29 @@ static void cause_fault(struct order_world *world)
 
 /* ---- a run ---- */
 
+static bool take_fact(void *self, struct sim_node *node, struct node_fact *fact)
+{
+	struct order_world *world = self;
+	size_t members = world->stream.cluster.members;
+
+	world->subscriptions += fact->kind == NODE_STREAM && fact->stream.kind == PRODUCER_SUBSCRIBED;
+	if (fact->kind == NODE_STREAM && node->place >= members)
+		on_worker_fact(world, &world->worker[node->place - members], &fact->stream);
+	else if (fact->kind == NODE_STREAM && !world->is_replicated)
+		on_producer_fact(world, &fact->stream);
+	return !world->is_replicated;
+}
+
 static bool run_node(struct sim *sim, struct sim_node *node)
 {
 	struct order_world *world = sim->observer;
 	size_t members = world->stream.cluster.members;
 	struct model_worker *worker = node->place >= members ? &world->worker[node->place - members] : NULL;
-	bool had_facts = false;
-	struct node_fact fact;
 
 	if (worker ? !worker->consumer : !world->producer && !world->stream.disks.host[node->place].replica)
 		return false;
-	while (node_next_fact(node->node, &fact)) {
-		world->subscriptions += fact.kind == NODE_STREAM && fact.stream.kind == PRODUCER_SUBSCRIBED;
-		if (!worker && world->is_replicated)
-			stream_cluster_on_fact(&world->stream, node->place, &fact);
-		else if (fact.kind == NODE_STREAM && worker)
-			on_worker_fact(world, worker, &fact.stream);
-		else if (fact.kind == NODE_STREAM)
-			on_producer_fact(world, &fact.stream);
-		blob_drop(fact.stream.message);
-		blob_drop(fact.group_fact.bytes);
-		had_facts = true;
-	}
+	bool had_facts = stream_cluster_take_facts(&world->stream, node, take_fact);
+
 	if (worker) {
 		turn_worker(world, worker);
 	} else if (world->is_replicated) {
@@ -832,27 +820,13 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 	return had_facts;
 }
 
-static bool needs_turn(struct order_world *world, size_t place)
+static bool needs_turn(const struct order_world *world, const struct model_worker *worker)
 {
-	msec due;
+	msec due = solo_deadline(&worker->solo);
 
-	if (place < world->stream.cluster.members) {
-		struct stream_host *host = &world->stream.disks.host[place];
-
-		if (!host->replica)
-			return false;
-		due = host->has_input
-			? 0
-			: msec_min(stream_replica_deadline(host->replica), delivery_due(world->stream.readers[place].delivery));
-		host->has_input = false;
-	} else {
-		const struct model_worker *worker = &world->worker[place - world->stream.cluster.members];
-
-		due = solo_deadline(&worker->solo);
-		for (size_t i = 0; i < worker->commands; i++)
-			due = msec_min(due, death_of(&worker->command[i]));
-	}
-	return due <= world->sim->now;
+	for (size_t i = 0; i < worker->commands; i++)
+		due = msec_min(due, death_of(&worker->command[i]));
+	return stream_cluster_is_active(worker->node) && due <= world->sim->now;
 }
 
 /* An edit rarely meets a batch by chance. */
@@ -872,18 +846,18 @@ static void on_tick(struct sim *sim, void *subject)
 	if (sim->now < FAULTS_UNTIL && draw(world, 100) == 0)
 		world->offered = u64_min(world->offered + draw(world, 14), RECORDS);
 	if (draw(world, 10) == 0) {
-		if (world->producer && is_active(sim->node))
+		if (world->producer && stream_cluster_is_active(sim->node))
 			tick_producer(world);
 		else if (stream_cluster_find_leader(&world->stream, &leader))
 			tick_leader(world, leader);
 	}
 	if (world->sim->now < FAULTS_UNTIL)
 		race_with_batch(world);
-	stream_cluster_step_disks(&world->stream);
-	for (size_t place = 0; place < sim->options.places; place++)
-		if (is_active(&sim->node[place]) && needs_turn(world, place))
-			sim_turn(sim, &sim->node[place]);
-	sim_at(sim, &world->tick, sim->now + TICK);
+	stream_cluster_turn_due(&world->stream);
+	for (size_t n = 0; n < WORKERS; n++)
+		if (needs_turn(world, &world->worker[n]))
+			sim_turn(sim, world->worker[n].node);
+	sim_at(sim, &world->stream.tick, sim->now + TICK);
 }
 
 static void settle(struct order_world *world, bool allows_blocked, const char *failure)
@@ -907,7 +881,7 @@ static void play(struct order_world *world)
 	uint64_t gap = 2000 + draw(world, 8000);
 
 	repair(world);
-	sim_at(sim, &world->tick, 0);
+	sim_at(sim, &world->stream.tick, 0);
 	sim_run_until(sim, FAULTS_FROM);
 	if (draw(world, 3) == 0)
 		strand_new_member(world, world->worker);
@@ -951,16 +925,11 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 
 	stream_cluster_open(&world->stream, seed, WORKERS, is_verbose);
 	world->count = count;
-	world->sim = world->stream.cluster.sim;
-	world->sim->program = run_node;
-	world->sim->observer = world;
-	world->sim->options.check_every = 128;
-	world->tick = (struct sim_event){.happen = on_tick, .subject = world};
+	world->sim = stream_cluster_set_world(&world->stream, world, run_node, on_tick);
 	for (size_t n = 0; n < WORKERS; n++)
 		world->worker[n].node = &world->sim->node[world->stream.cluster.members + n];
 	choose_workload(world);
 	play(world);
-	sim_cancel(world->sim, &world->tick);
 	for (size_t n = 0; n < WORKERS; n++)
 		crash_worker(world, &world->worker[n]);
 	buffer_fini(&world->edit);

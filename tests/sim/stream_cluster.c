@@ -97,8 +97,21 @@ void stream_cluster_open(struct stream_cluster *stream, uint64_t seed, size_t cl
 	log_cluster_open(&stream->cluster, seed, clients, is_verbose);
 }
 
+struct sim *stream_cluster_set_world(struct stream_cluster *stream, void *world,
+	bool (*program)(struct sim *, struct sim_node *), void (*on_tick)(struct sim *, void *world))
+{
+	struct sim *sim = stream->cluster.sim;
+
+	sim->program = program;
+	sim->observer = world;
+	sim->options.check_every = 128;
+	stream->tick = (struct sim_event){.happen = on_tick, .subject = world};
+	return sim;
+}
+
 const char *stream_cluster_close(struct stream_cluster *stream)
 {
+	sim_cancel(stream->cluster.sim, &stream->tick);
 	for (size_t place = 0; place < stream->cluster.members; place++) {
 		log_cluster_crash(&stream->cluster, place);
 		stream_sim_wipe(&stream->disks.host[place]);
@@ -125,6 +138,21 @@ void stream_cluster_on_fact(struct stream_cluster *stream, size_t place, struct 
 		stream_replica_turn(host->replica, now, SIM_WALL_ZERO + now);
 		stream_readers_on_answer(&stream->readers[place], now, &fact->group_fact);
 	}
+}
+
+bool stream_cluster_take_facts(struct stream_cluster *stream, struct sim_node *node, stream_cluster_taker *take)
+{
+	bool had_facts = false;
+	struct node_fact fact;
+
+	while (node_next_fact(node->node, &fact)) {
+		if (!take(node->sim->observer, node, &fact) && node->place < stream->cluster.members)
+			stream_cluster_on_fact(stream, node->place, &fact);
+		blob_drop(fact.stream.message);
+		blob_drop(fact.group_fact.bytes);
+		had_facts = true;
+	}
+	return had_facts;
 }
 
 static uint64_t no_bytes(void)
@@ -178,6 +206,57 @@ bool stream_cluster_take_due(struct stream_cluster *stream, size_t place)
 	return had_input ||
 		msec_min(stream_replica_deadline(host->replica), delivery_due(stream->readers[place].delivery)) <=
 		stream->cluster.sim->now;
+}
+
+void stream_cluster_turn_due(struct stream_cluster *stream)
+{
+	struct sim *sim = stream->cluster.sim;
+
+	stream_cluster_step_disks(stream);
+	for (size_t place = 0; place < stream->cluster.members; place++)
+		if (stream_cluster_is_active(&sim->node[place]) && stream_cluster_take_due(stream, place))
+			sim_turn(sim, &sim->node[place]);
+}
+
+void stream_cluster_propose(struct stream_cluster *stream, size_t leader, struct buffer *command)
+{
+	struct sim *sim = stream->cluster.sim;
+
+	group_propose(stream->cluster.host[leader].group, sim->now, 1, buffer_bytes(command));
+	buffer_fini(command);
+	sim_turn(sim, &sim->node[leader]);
+}
+
+void stream_cluster_append(struct stream_cluster *stream, size_t leader, uint64_t end,
+	unsigned (*digit_of)(const void *world, uint64_t offset))
+{
+	uint64_t first = stream_state_summary(group_state(stream->cluster.host[leader].group))->extents.next;
+	struct buffer records = {0}, append = {0};
+
+	if (first == end)
+		return;
+	for (uint64_t offset = first; offset < end; offset++) {
+		uint8_t digit = (uint8_t)('0' + digit_of(stream->cluster.sim->observer, offset));
+
+		cbor_put_bytes(&records, bytes_of((uint8_t[]){'{', '"', 'k', '"', ':', ' ', digit, '}'}, 8));
+	}
+	stream_command_encode(&(struct stream_command){STREAM_APPEND, .id = {{1}}, .confirmed = first,
+				      .batch = {first, end - first, .records = buffer_bytes(&records)}},
+		&append);
+	buffer_fini(&records);
+	stream_cluster_propose(stream, leader, &append);
+}
+
+void stream_cluster_query(struct stream_cluster *stream, const struct group_query *query)
+{
+	struct log_cluster *cluster = &stream->cluster;
+	struct sim_node *node = &cluster->sim->node[log_cluster_draw(cluster, cluster->members)];
+
+	if (!cluster->host[node->place].group || !stream_cluster_is_active(node))
+		return;
+	group_query(cluster->host[node->place].group, cluster->sim->now, query);
+	node_group_turn(node->node, cluster->sim->now, &cluster->group);
+	sim_turn(cluster->sim, node);
 }
 
 bool stream_cluster_find_leader(const struct stream_cluster *stream, size_t *place)

@@ -73,7 +73,6 @@ struct unfinished_world {
 	bool is_enabled; /* some replica has applied that */
 	struct buffer request; /* of the operator, until it is sent */
 	msec request_at;
-	struct sim_event tick;
 	uint64_t *count;
 };
 
@@ -253,13 +252,6 @@ static void turn_member(struct unfinished_world *world, struct model_member *mem
 }
 
 /* ---- the operator ---- */
-
-static void propose(struct unfinished_world *world, size_t leader, struct buffer *command)
-{
-	group_propose(world->stream.cluster.host[leader].group, world->sim->now, 1, buffer_bytes(command));
-	buffer_fini(command);
-	sim_turn(world->sim, &world->sim->node[leader]);
-}
 
 /* It waits, so that checkpoints and deletions can overtake it. */
 static void request(struct unfinished_world *world, const struct stream_command *command)
@@ -455,30 +447,31 @@ static void tick_leader(struct unfinished_world *world, size_t leader)
 	}
 	buffer_fini(&room);
 	if (command.size > 0)
-		propose(world, leader, &command);
+		stream_cluster_propose(&world->stream, leader, &command);
 }
 
 /* ---- a run ---- */
+
+static bool take_fact(void *self, struct sim_node *node, struct node_fact *fact)
+{
+	struct unfinished_world *world = self;
+	size_t replicas = world->stream.cluster.members;
+
+	if (node->place >= replicas && fact->kind == NODE_STREAM)
+		on_member_fact(world, &world->member[node->place - replicas], &fact->stream);
+	return false;
+}
 
 static bool run_node(struct sim *sim, struct sim_node *node)
 {
 	struct unfinished_world *world = sim->observer;
 	size_t replicas = world->stream.cluster.members;
 	struct model_member *member = node->place >= replicas ? &world->member[node->place - replicas] : NULL;
-	bool had_facts = false;
-	struct node_fact fact;
 
 	if (member ? !member->consumer : !world->stream.disks.host[node->place].replica)
 		return false;
-	while (node_next_fact(node->node, &fact)) {
-		if (!member)
-			stream_cluster_on_fact(&world->stream, node->place, &fact);
-		else if (fact.kind == NODE_STREAM)
-			on_member_fact(world, member, &fact.stream);
-		blob_drop(fact.stream.message);
-		blob_drop(fact.group_fact.bytes);
-		had_facts = true;
-	}
+	bool had_facts = stream_cluster_take_facts(&world->stream, node, take_fact);
+
 	if (member) {
 		turn_member(world, member);
 	} else {
@@ -486,13 +479,6 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 		check_replica(world, node->place);
 	}
 	return had_facts;
-}
-
-static bool needs_turn(struct unfinished_world *world, size_t place)
-{
-	size_t replicas = world->stream.cluster.members;
-
-	return place < replicas ? stream_cluster_take_due(&world->stream, place) : world->member[place - replicas].count > 0;
 }
 
 static void on_tick(struct sim *sim, void *subject)
@@ -503,14 +489,14 @@ static void on_tick(struct sim *sim, void *subject)
 	if (sim->now < FAULTS_UNTIL && draw(world, 15) == 0)
 		world->offered = u64_min(world->offered + draw(world, 6), RECORDS);
 	if (world->request.size > 0 && sim->now >= world->request_at && stream_cluster_find_leader(&world->stream, &leader))
-		propose(world, leader, &world->request);
+		stream_cluster_propose(&world->stream, leader, &world->request);
 	if (draw(world, 10) == 0 && stream_cluster_find_leader(&world->stream, &leader))
 		tick_leader(world, leader);
-	stream_cluster_step_disks(&world->stream);
-	for (size_t place = 0; place < sim->options.places; place++)
-		if (sim->node[place].node && sim->node[place].paused_until <= sim->now && needs_turn(world, place))
+	stream_cluster_turn_due(&world->stream);
+	for (size_t replicas = world->stream.cluster.members, place = replicas; place < sim->options.places; place++)
+		if (stream_cluster_is_active(&sim->node[place]) && world->member[place - replicas].count > 0)
 			sim_turn(sim, &sim->node[place]);
-	sim_at(sim, &world->tick, sim->now + TICK);
+	sim_at(sim, &world->stream.tick, sim->now + TICK);
 }
 
 static void repair(struct unfinished_world *world)
@@ -556,7 +542,7 @@ static void play(struct unfinished_world *world)
 	struct sim *sim = world->sim;
 
 	repair(world);
-	sim_at(sim, &world->tick, 0);
+	sim_at(sim, &world->stream.tick, 0);
 	sim_run_until(sim, 2000);
 	while (sim->now < FAULTS_UNTIL && !world->stream.cluster.failure) {
 		cause_event(world);
@@ -595,14 +581,9 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 
 	stream_cluster_open(&world->stream, seed, GROUPS, is_verbose);
 	world->count = count;
-	world->sim = world->stream.cluster.sim;
-	world->sim->program = run_node;
-	world->sim->observer = world;
-	world->sim->options.check_every = 128;
-	world->tick = (struct sim_event){.happen = on_tick, .subject = world};
+	world->sim = stream_cluster_set_world(&world->stream, world, run_node, on_tick);
 	choose_workload(world);
 	play(world);
-	sim_cancel(world->sim, &world->tick);
 	for (size_t group = 0; group < GROUPS; group++)
 		stop_member(world, &world->member[group]);
 	buffer_fini(&world->request);

@@ -74,7 +74,7 @@ enum setting_trait {
 	SETTING_IS_IN_ID = 2, /* the group id depends on the value with which the store was founded */
 	SETTING_IS_PLACED = 4, /* only a placed store has it, so no serve line does */
 	SETTING_TAKES_NONE = 8, /* the word "none" removes it */
-	SETTING_TAKES_INF = 16 /* the word "inf" stands for UINT64_MAX */
+	SETTING_TAKES_INF = 16 /* the word "inf" means UINT64_MAX */
 };
 
 struct setting_row {

@@ -35,12 +35,12 @@ struct child_options {
 void child_limit_descriptors(int except);
 
 /*
- * Starts the command. When it ends, the loop wakes and a turn follows. ERROR_SYSTEM: nothing runs, and errno says why
+ * Starts the command. When it ends, the loop wakes and a turn follows. ERROR_SYSTEM: nothing runs, and errno has the cause
  * (ENOENT: no such program; EACCES, ENOEXEC: it cannot be run).
  */
 MUST_CHECK enum error child_start(struct uv_loop_s *loop, const struct child_options *options, struct child **out);
 bool child_has_ended(const struct child *child, int *status);   /* *status: 0 to 255, or 128 + the signal that killed it */
-/* Of a command's stdin. ALL also stands for an empty input, and for one that was read through /dev/stdin. */
+/* Of a command's stdin. ALL includes an empty input, and one that was read through /dev/stdin. */
 enum child_reading { CHILD_READ_ALL, CHILD_READ_PART, CHILD_READ_NOTHING };
 enum child_reading child_reading_of(const struct child *child);
 void child_signal(struct child *child, int signal_number);      /* to its whole group; does nothing once it has ended */

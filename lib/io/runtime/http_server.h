@@ -34,7 +34,7 @@ struct http_request { /* borrowed during a callback */
 	size_t head_size; /* bytes of the request line and the header fields */
 	enum http_excess excess; /* the body is discarded unless it is within the limits */
 	struct bytes body; /* inflated; empty in on_head */
-	bool is_damaged; /* the body is not valid gzip, although its head says so */
+	bool is_damaged; /* the body is not valid gzip, although its head declares that */
 };
 
 struct http_outcome {

@@ -26,7 +26,7 @@ struct consume_source {
 	enum { DRAINS_NOTHING, DRAINS_MEMORY, DRAINS_SPOOL, DRAINS_GROUP } drains;
 	bool is_spool;             /* a producer deletes the records that are acknowledged */
 	bool lacks_field;          /* the warning about a field of --where was printed */
-	bool has_other_policy;     /* the warning about --attempts or --backoff was printed */
+	bool is_on_hold;           /* its consumer group was paused at the last turn */
 	bool has_ignored;          /* the warning about a producer beside a replicated stream was printed */
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;

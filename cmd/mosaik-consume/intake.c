@@ -110,13 +110,13 @@ static void take_batch(struct consume *consume, const struct streams_fact *fact)
 
 	if (consume->worker.is_on && consume->runner != NULL) {
 		count = u64_min(count, runner_room(consume->runner));
-		if (!solo_admit(&consume->worker.solo, fact, runner_is_idle(consume->runner)) || count == 0) {
+		if (consumer_is_on_hold(fact->consumer) ||
+			!solo_admit(&consume->worker.solo, fact, runner_is_idle(consume->runner)) || count == 0) {
 			worker_refuse(&consume->worker, consume_node(consume), fact);
 			return;
 		}
 	}
 	mismatch_check_framing(consume, source_of(consume, fact->consumer), fact);
-	mismatch_check_policy(consume, source_of(consume, fact->consumer), fact);
 	ordered_check_key(consume, fact);
 	if (consume->records == 0 && consume->worker.is_on && consume->runner == NULL)
 		end_torn_record(consume);

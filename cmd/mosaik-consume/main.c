@@ -419,6 +419,25 @@ static bool awaits_unread(struct consume *consume, msec now)
 	return true;
 }
 
+/* Returns the records that wait for their batch. */
+static void return_queued(struct consume *consume)
+{
+	consume->records -= runner_return_queued(consume->runner);
+	worker_report(&consume->worker, consume_node(consume), consume->runner);
+}
+
+/* A batch may mix streams, so the records of other groups return too. */
+static void return_queued_at_pause(struct consume *consume)
+{
+	for (struct consume_source *source = consume->source; source < consume->source + consume->source_count; source++) {
+		bool was_on_hold = source->is_on_hold;
+
+		source->is_on_hold = consumer_is_on_hold(source->consumer);
+		if (source->is_on_hold && !was_on_hold)
+			return_queued(consume);
+	}
+}
+
 /* Drops the records whose commands were not started. A group member returns them at once. */
 static void start_no_more(struct consume *consume)
 {
@@ -427,9 +446,8 @@ static void start_no_more(struct consume *consume)
 	ASSERT(consume->done);
 	(void)intake_take_prefetched(consume);
 	if (consume->runner && runner_has_queued(consume->runner)) {
-		consume->records -= runner_return_queued(consume->runner);
+		return_queued(consume);
 		readings_cut(&consume->readings);
-		worker_report(&consume->worker, consume_node(consume), consume->runner);
 	}
 	if (!consume->runner || !runner_has_job(consume->runner))
 		return;
@@ -648,6 +666,8 @@ static bool run_commands(struct consume *consume)
 		finish_with_error(consume, ended.status);
 	if (ended.failed > 0 && (consume->settings.strict || !consume->worker.is_on))
 		stop_at_failure(consume);
+	if (consume->worker.is_on)
+		return_queued_at_pause(consume);
 	status = start_commands(consume);
 	if (status != 0) {
 		worker_report(&consume->worker, consume_node(consume), consume->runner);

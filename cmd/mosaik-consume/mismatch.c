@@ -56,18 +56,6 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 	source->warned_of = verdict;
 }
 
-void mismatch_check_policy(const struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
-{
-	struct retry_policy wanted = retry_policy_merge(consume->settings.mode.retry, batch->policy);
-
-	if (source->has_other_policy || batch->policy.attempts == 0 || id_is_zero(&batch->replica) ||
-		(wanted.attempts == batch->policy.attempts && backoff_range_equal(wanted.backoff, batch->policy.backoff)))
-		return;
-	source->has_other_policy = true;
-	warn("%s is ignored, because the consumer group already has another value; 'mosaik stream edit %s --as %s' changes it",
-		wanted.attempts != batch->policy.attempts ? "--attempts" : "--backoff", source->name, consume->settings.as);
-}
-
 static bool is_in_memory(const struct consume *consume, const struct streams_fact *fact)
 {
 	const struct catalog_peer *peer = catalog_find(node_catalog(consume_node(consume)), &fact->peer);

@@ -15,7 +15,5 @@ void mismatch_check_stream(const char *name); /* a further STREAM that names a p
 /* Warns of a closed pipe, and of an unfinished raw copy. Returns 65 in place of 0 or 1 if a raw copy is wrong. */
 int mismatch_check_exit(const struct consume *consume, int status);
 void mismatch_report_drained(const struct consume *consume, uint64_t records); /* if stderr is a terminal */
-/* Warns once if a replicated group does not use the --attempts or --backoff of this member. */
-void mismatch_check_policy(const struct consume *consume, struct consume_source *source, const struct streams_fact *batch);
 
 #endif

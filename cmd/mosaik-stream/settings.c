@@ -43,9 +43,10 @@ static const struct option_row rows[] = {
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
 	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing one with other limits"},
 	{0, "as", OPTION_TEXT, FIELD(group, const char *), "GROUP", NULL, "change this consumer group, not the stream"},
-	{0, "now", OPTION_FLAG, FIELD(now, bool), NULL, NULL, "end the wait of delayed records instead"},
-	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "select all records, and succeed if there is none"},
-	{0, "delayed", OPTION_FLAG, FIELD(delayed, bool), NULL, NULL, "list records that wait for a retry instead"},
+	{0, "now", OPTION_FLAG, FIELD(records.now, bool), NULL, NULL, "end the wait of delayed records instead"},
+	{0, "all", OPTION_FLAG, FIELD(records.all, bool), NULL, NULL, "select all records, and succeed if there is none"},
+	{0, "delayed", OPTION_FLAG, FIELD(records.delayed, bool), NULL, NULL, "list records that wait for a retry instead"},
+	{0, "assume-dead", OPTION_FLAG, FIELD(assume_dead, bool), NULL, NULL, "confirm that lost members run no command"},
 	{.name = NULL},
 };
 
@@ -68,9 +69,9 @@ static const struct stream_row subcommands[] = {
 		3},
 	{{"dismiss", "STREAM GROUP [N|-]", "clear lost and failed records, or offset N", .options = "all id"}, verbs_dismiss, 2,
 		3},
-	{{"pause", "STREAM GROUP", "stop delivering to a consumer group", .options = "id",
+	{{"pause", "STREAM GROUP", "stop delivering to a consumer group", .options = "assume-dead id",
 		 .page = "Deliver no record to GROUP until 'resume'. Its members stay connected.\n"
-			 "With -w, wait until they have finished the records that they hold."},
+			 "With -w, wait until no command of GROUP runs."},
 		verbs_pause, 2, 2},
 	{{"resume", "STREAM GROUP", "continue after 'pause'", .options = "id"}, verbs_resume, 2, 2},
 	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id",

@@ -6,13 +6,19 @@
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/options/vote_settings.h"
 
+/* Which records of a group `failed`, `retry` and `dismiss` apply to. */
+struct record_choice {
+	bool now, all, delayed;
+};
+
 struct stream_settings {
 	struct common common;
 	const char *data, *id, *history, *new_key, *discard, *archive, *from, *prefix, *order_by, *group;
 	struct texts where;
 	uint64_t expect;
 	struct vote_settings vote;
-	bool force, if_absent, from_survivors, local, follow, ordered, now, all, delayed;
+	bool force, if_absent, from_survivors, local, follow, ordered, assume_dead;
+	struct record_choice records;
 };
 
 /* One subcommand on one stream. */

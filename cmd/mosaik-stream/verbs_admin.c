@@ -60,6 +60,18 @@ static void report_refusal(const char *stream, const char *group, const struct c
 		report("full", NULL, "stream '%s' has no room for another consumer group; delete one", stream);
 }
 
+static void report_running(const char *group, const struct group_result *result)
+{
+	if (result->lost_members > 0)
+		report("deadline", NULL,
+			"consumer group '%s' is on hold, but has lost the link to %" PRIu64 " member%s that may run commands; "
+			"if you know that those have ended, add --assume-dead",
+			group, result->lost_members, result->lost_members == 1 ? "" : "s");
+	else
+		report("deadline", NULL, "consumer group '%s' is on hold, but %" PRIu64 " of its records still run", group,
+			result->running);
+}
+
 static int report_verdict(struct stream_client *client)
 {
 	const struct consumer_admin *admin = &client->admin;
@@ -80,8 +92,7 @@ static int report_verdict(struct stream_client *client)
 			admin->group.members);
 		return EXIT_TEMPORARY;
 	case ADMIN_STILL_RUNNING:
-		report("deadline", NULL, "consumer group '%s' is on hold, but %" PRIu64 " of its records still run", group,
-			admin->result.running);
+		report_running(group, &admin->result);
 		return EXIT_DEADLINE;
 	case ADMIN_RESUMED:
 		report("mismatch", NULL, "consumer group '%s' was resumed during the wait, so records may run", group);

@@ -87,7 +87,7 @@ static void print_records(struct listing *listing, struct stream_client *client)
 	for (size_t i = 0; i < group->records.count; i++) {
 		const struct checkpoint_record *record = &group->records.record[i];
 
-		if (!group_rows_fill_record(&client->admin, record, client->invocation->settings->delayed, listing))
+		if (!group_rows_fill_record(&client->admin, record, client->invocation->settings->records.delayed, listing))
 			continue;
 		print_key(listing, &lookup, &group->mode, record->offset);
 		listing_end_row(listing);
@@ -99,6 +99,6 @@ int verbs_failed(const struct stream_invocation *invocation)
 {
 	struct column columns[RECORD_ROW_COLUMNS];
 
-	group_rows_record_columns(invocation->settings->delayed, true, columns);
+	group_rows_record_columns(invocation->settings->records.delayed, true, columns);
 	return list_groups(invocation, columns, print_records);
 }

@@ -3,11 +3,13 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <string.h>
 
 #include "cmd/mosaik-stream/offset_list.h"
 #include "cmd/shared/consumers/group_options.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/setting_options.h"
+#include "cmd/shared/options/setting_text.h"
 #include "io/os/host.h"
 
 static bool open_and_run(struct stream_client *client, const struct stream_invocation *invocation, struct admin_order order,
@@ -70,13 +72,27 @@ int verbs_delete_group(const struct stream_invocation *invocation)
 	return verbs_close(&client, NULL);
 }
 
+/* Returns `flag` if the option's last value is "none", and then removes the option. */
+static unsigned take_none(struct texts *given, enum group_operation_flag flag)
+{
+	if (given->count == 0 || strcmp(given->text[given->count - 1], SETTING_NONE) != 0)
+		return 0;
+	given->count = 0;
+	return flag;
+}
+
 int verbs_edit_group(const struct stream_invocation *invocation)
 {
-	const struct store_settings given = setting_options_read(&invocation->settings->common.store);
+	struct setting_words words = invocation->settings->common.store;
 	struct admin_order order = operation_on(invocation->settings->group, OPERATION_EDIT);
 	struct stream_client client;
 
-	if (given.named == 0 || (given.named & ~(SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF))) != 0)
+	order.operation.flags = take_none(&words.texts[SETTING_ATTEMPTS], OPERATION_CLEARS_ATTEMPTS) |
+		take_none(&words.texts[SETTING_BACKOFF], OPERATION_CLEARS_BACKOFF);
+	const struct store_settings given = setting_options_read(&words);
+
+	if ((given.named | order.operation.flags) == 0 ||
+		(given.named & ~(SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF))) != 0)
 		usage_error("edit --as needs --attempts or --backoff, and takes no other setting");
 	order.operation.retry = policy_of(&given);
 	(void)open_and_run(&client, invocation, order, NO_POSITION);
@@ -90,6 +106,7 @@ int verbs_pause(const struct stream_invocation *invocation)
 	struct stream_client client;
 
 	verbs_open(&client, invocation, ACCESS_WORK);
+	order.operation.flags = invocation->settings->assume_dead ? OPERATION_ASSUMES_DEAD : 0;
 	order.idle_until = common->has_wait ? msec_max(1, msec_after(remote_started(client.remote), common->wait)) : 0;
 	(void)verbs_admin_run(&client, order, NO_POSITION);
 	return verbs_close(&client, NULL);
@@ -137,7 +154,7 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 	struct buffer offsets = {0};
 	struct stream_client client;
 
-	if (invocation->settings->all && invocation->count > 1)
+	if (invocation->settings->records.all && invocation->count > 1)
 		usage_error("%s takes either --all or offsets", invocation->verb);
 	if (is_listed)
 		offset_list_read(&offsets);
@@ -149,7 +166,8 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 	order.operation.offsets = buffer_bytes(&offsets);
 	(void)open_and_run(&client, invocation, order, NO_POSITION);
 	*out = client.admin.result;
-	if (client.status == EXIT_YES && !invocation->settings->all && out->records + out->lost < (is_listed ? count : 1)) {
+	if (client.status == EXIT_YES && !invocation->settings->records.all &&
+		out->records + out->lost < (is_listed ? count : 1)) {
 		if (is_listed)
 			report("not-found", NULL,
 				"%s %" PRIu64 " of %zu records: the other offsets are not those of %s records",
@@ -165,7 +183,8 @@ int verbs_retry(const struct stream_invocation *invocation)
 {
 	struct group_result result;
 
-	return operate_on_records(invocation, invocation->settings->now ? OPERATION_RETRY_NOW : OPERATION_RETRY, &result);
+	return operate_on_records(invocation, invocation->settings->records.now ? OPERATION_RETRY_NOW : OPERATION_RETRY,
+		&result);
 }
 
 int verbs_dismiss(const struct stream_invocation *invocation)

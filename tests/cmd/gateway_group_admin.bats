@@ -41,6 +41,9 @@ has_run() { [ "$(xargs <ran)" = "$1" ]; }
 	post 200 stream/s/rewind '{"as":"g","to":"end-1"}' '{"offset":2,"skipped":0}'
 	eventually has_run 'a b c c c c'
 	eventually group_has '"members":1'
+	post 200 stream/s/edit-group '{"as":"g","attempts":"none","backoff":"none"}'
+	post 200 stream/s/groups '{"as":"g"}'
+	jq -e '.attempts == null and .backoff == null' <<<"$reply"
 	post 409 stream/s/delete-group '{"as":"g"}' '*"in-use"*'
 	post 200 stream/s/delete-group '{"as":"idle"}'
 	post 404 stream/s/groups '{"as":"idle"}' '*"no-group"*'

@@ -133,8 +133,22 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 	unset 'peers[leader]'
 	kill -STOP "${peers[@]}"
 	run post 200 stream/s/claim '{"as":"g","ttl":3600,"wait":0.1}'
+	get 200 ../metrics
 	kill -CONT "${peers[@]}"
 	[ "$status" = 1 ]
+	grep -x 'mosaik_gateway_open_requests 1' <<<"$reply" # it counts until it is taken back
 	socket=patient claim
 	[[ $reply == *'"seq":0,"data":"a","try":1,'* ]]
+}
+
+@test "the stored sample keeps its lease, and its lost member" {
+	use_sample_network claimed
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/claimed-1.tar.gz" --no-same-owner
+	ready mosaik-stream serve s --keep all --expect 1 --lan --data d
+	gateway g
+	post 200 stream/s/claim "{\"as\":\"http\",\"count\":2,\"wait\":$(scaled 30)}"
+	[ "$(jq .seq <<<"$reply")" = 1 ]
+	post 200 stream/s/renew "$(lease_of "$(<lease)")"
+	post 200 stream/s/pause '{"as":"cli"}' '{"running":1}'
+	mosaik-stream pause s cli --assume-dead -w "$(scaled 30)"
 }

@@ -129,9 +129,64 @@ fail_records() { # COUNT OPTION...
 	eventually grep -qx a ran
 	mosaik-stream pause orders g -W "$(scaled 60)"
 	stream rewind g end
-	run -124 mosaik-stream pause orders g -w 12 -W "$(scaled 60)" # longer than a member has to reconnect
+	run -124 mosaik-stream pause orders g -w 2 -W "$(scaled 60)"
 	flock -u 8
 	stream pause g
+}
+
+@test "pause -w does not succeed while a lost member may run a command" {
+	replica 1 --expect 1
+	exec 8>gate && flock 8
+	member
+	frozen=$pid
+	publish a
+	eventually grep -qx a ran
+	kill -STOP "$frozen"
+	kill -KILL "${replicas[1]}"
+	replica 1 8>&-
+	stream edit --as g --attempts 8 # only a running leader answers this
+	run -124 --separate-stderr mosaik-stream pause orders g -w 1 -W "$(scaled 60)"
+	[[ $stderr == *'lost the link to 1 member '*--assume-dead* ]]
+	kill -KILL "$frozen"
+	flock -u 8
+	stream pause g --assume-dead
+}
+
+@test "a pause returns prefetched records and an incomplete batch" {
+	replica 1 --expect 1
+	exec 8>gate && flock 8
+	publish a b c
+	member --prefetch 4
+	background mosaik-consume --as loader orders --batch 4 --batch-wait 1h -- sh -c 'cat >>loaded' 8>&-
+	eventually grep -qx a ran
+	eventually prints 1 stream groups loader -o members
+	stream pause loader
+	one_runs() { mosaik-stream pause orders g -w 0.5 -W "$(scaled 60)" 2>&1 | grep 'but 1 of its records'; }
+	eventually one_runs
+	flock -u 8
+	stream pause g
+	prints a cat ran
+	[ ! -e loaded ]
+	publish d
+	for group in g loader; do stream resume $group; done
+	eventually prints 'a b c d' sort ran
+	eventually prints 'a b c d' sort loaded
+}
+
+@test "none returns a group to the stream's policy, and no edit makes a member warn" {
+	replica 1 --expect 1 --attempts 1
+	member --attempts 2 --backoff 1s
+	eventually group_has attempts,backoff '2 1s'
+	stream edit --as g --attempts none
+	stream groups g -j | jq -e '.attempts == null and .backoff == "1s"'
+	stream edit --as g --backoff none
+	stream rewind g begin # the member connects again
+	touch bad-a
+	publish a
+	eventually group_has failed 1
+	prints a cat ran
+	stream groups g -j | jq -e '.attempts == null and .backoff == null'
+	run -1 grep ignored member.err
 }
 
 @test "a hold and a policy survive the loss of the leader and a restart of all replicas" {

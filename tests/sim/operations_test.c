@@ -8,6 +8,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -19,27 +20,54 @@
 #define SEEDS 16
 #define RECORDS 120
 #define OPERATIONS_MAX 512
+#define JOBS_MAX 256
+#define SLOTS 2
 #define FIRST_TICKET (UINT64_C(1) << 40)
-#define TICK 20 /* msec, as are the next four */
+#define TICK 20 /* msec, as are the next six */
+#define LONG_COMMAND 20000
+#define HOLD_ARRIVES_WITHIN 200
 #define HOUR 3600000
 #define RESEND_AFTER 3000
 #define FAULTS_UNTIL 30000
 #define FINISH_WITHIN 120000
 
-enum operations_counter { RESULTS, RESENDS, LATE_COPIES, OUTDATED, RETRIED, HASTENED, DISMISSED, REWINDS, COUNTERS };
+enum operations_counter {
+	RESULTS,
+	RESENDS,
+	LATE_COPIES,
+	OUTDATED,
+	RETRIED,
+	HASTENED,
+	DISMISSED,
+	REWINDS,
+	DRAINS,
+	UNKNOWN,
+	RETURNED,
+	COUNTERS
+};
 
 static const char *const counter_name[COUNTERS] = {"results", "resent requests", "late copies", "outdated copies",
-	"retried records", "delays that were ended", "dismissed records", "rewinds"};
+	"retried records", "delays that were ended", "dismissed records", "rewinds", "drained pauses",
+	"results with lost members", "records returned at a pause"};
 
 struct model_operation {
 	struct group_operation operation;
 	struct group_result result;
 };
 
+struct model_job {
+	link_id link;
+	uint64_t offset;
+	msec ends_at; /* MSEC_NEVER: it waits for a slot. A command also runs while its member is frozen */
+};
+
 struct operations_world {
 	struct stream_cluster stream;
 	struct sim *sim;
 	struct sim_node *worker;
+	struct consumer *consumer;
+	struct model_job job[JOBS_MAX];
+	size_t jobs;
 	bool has_faults, has_rewinds;
 	enum group_order order;
 	uint64_t offered, subscriptions, tickets;
@@ -50,8 +78,8 @@ struct operations_world {
 	msec resend_at;
 	/* The effect of those that are done. */
 	bool is_on_hold;
+	msec no_start_from; /* MSEC_NEVER: there is no hold, or a resume has begun */
 	uint64_t attempts, given_up, rewinds;
-	struct sim_event tick;
 	uint64_t *count;
 };
 
@@ -65,11 +93,6 @@ static uint64_t draw(struct operations_world *world, uint64_t below)
 static void expect(struct operations_world *world, bool holds, const char *failure)
 {
 	log_cluster_expect(&world->stream.cluster, holds, failure);
-}
-
-static bool is_active(const struct sim_node *node)
-{
-	return node->node && node->paused_until <= node->sim->now;
 }
 
 /* ---- the oracle ---- */
@@ -103,6 +126,27 @@ static uint64_t check_replicas(struct operations_world *world)
 		checkpoint_records_fini(&checkpoint.records);
 	}
 	return most;
+}
+
+static size_t count_commands(const struct operations_world *world)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < world->jobs; i++)
+		count += world->job[i].ends_at != MSEC_NEVER && world->job[i].ends_at > world->sim->now;
+	return count;
+}
+
+/* Under faults, a member may miss HOLD, so only a result without running records rules out a start. */
+static void check_hold(struct operations_world *world, const struct group_result *result)
+{
+	bool is_drained = result->is_on_hold && result->running == 0;
+
+	expect(world, !is_drained || count_commands(world) == 0, "a pause has drained while a command runs");
+	if (is_drained || (result->is_on_hold && !world->has_faults))
+		world->no_start_from = msec_min(world->no_start_from, world->sim->now + (is_drained ? 0 : HOLD_ARRIVES_WITHIN));
+	world->count[DRAINS] += is_drained;
+	world->count[UNKNOWN] += result->lost_members > 0;
 }
 
 static void apply_to_model(struct operations_world *world, const struct model_operation *done)
@@ -144,6 +188,7 @@ static void on_answer(struct operations_world *world, const struct group_fact *a
 	}
 	expect(world, result.verdict == OPERATION_DONE, "an operation is refused");
 	sent->result = result;
+	check_hold(world, &result);
 	apply_to_model(world, sent);
 	world->done++;
 }
@@ -159,27 +204,23 @@ static void check_commit(struct operations_world *world, const struct group_fact
 
 static void send_request(struct operations_world *world, uint64_t id)
 {
-	size_t place = draw(world, world->stream.cluster.members);
-	struct sim_node *node = &world->sim->node[place];
 	struct buffer body = {0}, query = {0};
 
-	if (!world->stream.cluster.host[place].group || !is_active(node))
-		return;
 	group_operation_encode(&world->sent[id].operation, &body);
 	stream_request_encode(&(struct stream_request){id, buffer_bytes(&body)}, &query);
-	group_query(world->stream.cluster.host[place].group, world->sim->now,
+	stream_cluster_query(&world->stream,
 		&(struct group_query){FIRST_TICKET + ++world->tickets * OPERATIONS_MAX + id, QUERY_STRONG,
 			.deadline = world->sim->now + RESEND_AFTER, .query = buffer_bytes(&query)});
 	buffer_fini(&body);
 	buffer_fini(&query);
-	node_group_turn(node->node, world->sim->now, &world->stream.cluster.group);
-	sim_turn(world->sim, node);
 }
 
 static void begin(struct operations_world *world, enum group_operation_kind kind)
 {
 	if (world->begun > world->done || world->begun == OPERATIONS_MAX)
 		return;
+	if (kind == OPERATION_RESUME)
+		world->no_start_from = MSEC_NEVER;
 	world->sent[world->begun++].operation = (struct group_operation){kind, group, .after = world->done,
 		.offset = draw(world, RECORDS), .is_for_all = true, .retry.attempts = 1 + draw(world, 3)};
 	world->resend_at = world->sim->now + RESEND_AFTER;
@@ -211,15 +252,54 @@ static void on_worker_fact(struct operations_world *world, const struct streams_
 	if (fact->kind != CONSUMER_BATCH)
 		return;
 	for (uint64_t offset = fact->sequence; offset < fact->sequence + fact->count; offset++) {
-		bool fails = world->failures[offset] > 0;
-
 		expect(world, world->has_faults || world->has_rewinds || !world->has_succeeded[offset],
 			"an operation has undone an acknowledgement");
-		world->failures[offset] -= fails;
-		world->has_succeeded[offset] |= !fails;
-		node_done(world->worker->node, fact->link, offset, fails ? TASK_FAILED : TASK_DONE);
+		ASSERT(world->jobs < JOBS_MAX);
+		world->job[world->jobs++] = (struct model_job){fact->link, offset, MSEC_NEVER};
 	}
 	node_consumed(world->worker->node, fact->link, blob_size(fact->message));
+}
+
+/* order_test.c has commands under leases, so those of an ordered group take no time here. */
+static void start_job(struct operations_world *world, struct model_job *job)
+{
+	expect(world, world->sim->now < world->no_start_from, "a record starts during a pause");
+	job->ends_at = world->sim->now;
+	if (world->order == ORDER_NONE && world->sim->now < FAULTS_UNTIL)
+		job->ends_at += (msec)draw(world, draw(world, 20) == 0 ? LONG_COMMAND : 1000);
+}
+
+/* Returns false once the job's result is reported. */
+static bool turn_job(struct operations_world *world, struct model_job *job)
+{
+	struct node *node = world->worker->node;
+
+	if (job->ends_at == MSEC_NEVER && !node_is_assigned(node, job->link, job->offset)) {
+		world->count[RETURNED] += consumer_is_on_hold(world->consumer);
+		node_done(node, job->link, job->offset, TASK_NOT_STARTED);
+		node_request(node, job->link);
+		return false;
+	}
+	if (job->ends_at == MSEC_NEVER && count_commands(world) < SLOTS)
+		start_job(world, job);
+	if (job->ends_at > world->sim->now)
+		return true;
+	bool fails = world->failures[job->offset] > 0;
+
+	world->failures[job->offset] -= fails;
+	world->has_succeeded[job->offset] |= !fails;
+	node_done(node, job->link, job->offset, fails ? TASK_FAILED : TASK_DONE);
+	return false;
+}
+
+static void turn_worker(struct operations_world *world)
+{
+	for (size_t i = 0; i < world->jobs;) {
+		if (turn_job(world, &world->job[i]))
+			i++;
+		else
+			memmove(&world->job[i], &world->job[i + 1], (--world->jobs - i) * sizeof *world->job);
+	}
 }
 
 static void start_worker(struct operations_world *world)
@@ -229,7 +309,7 @@ static void start_worker(struct operations_world *world)
 	if (world->order == ORDER_BY_KEY)
 		mode.field[0] = 'k';
 	sim_start(world->sim, world->worker->place, false);
-	(void)node_consume(world->worker->node, world->sim->now, STREAM_CLUSTER_NAME,
+	world->consumer = node_consume(world->worker->node, world->sim->now, STREAM_CLUSTER_NAME,
 		&(struct consumer_options){.crew = group,
 			.room = 3,
 			.record_max = RECORD_MAX,
@@ -240,52 +320,42 @@ static void start_worker(struct operations_world *world)
 		sim_bootstrap(world->sim, world->worker->place, place);
 }
 
-/* Each record has the 8 bytes that a simulated journal stores. */
-static void append_records(struct operations_world *world, size_t leader)
+static unsigned digit_of(const void *world, uint64_t offset)
 {
-	struct group *member = world->stream.cluster.host[leader].group;
-	uint64_t first = stream_state_summary(group_state(member))->extents.next;
-	struct buffer records = {0}, append = {0};
-
-	if (first == world->offered)
-		return;
-	for (uint64_t offset = first; offset < world->offered; offset++)
-		cbor_put_bytes(&records,
-			bytes_of((uint8_t[]){'{', '"', 'k', '"', ':', ' ', (uint8_t)('0' + offset % 10), '}'}, 8));
-	stream_command_encode(&(struct stream_command){STREAM_APPEND, .id = {{1}}, .confirmed = first,
-				      .batch = {first, world->offered - first, .records = buffer_bytes(&records)}},
-		&append);
-	group_propose(member, world->sim->now, 1, buffer_bytes(&append));
-	buffer_fini(&records);
-	buffer_fini(&append);
-	sim_turn(world->sim, &world->sim->node[leader]);
+	(void)world;
+	return (unsigned)(offset % 10);
 }
 
 /* ---- a run ---- */
 
+static bool take_fact(void *self, struct sim_node *node, struct node_fact *fact)
+{
+	struct operations_world *world = self;
+	bool is_answer = fact->kind == NODE_GROUP && fact->group_fact.kind == GROUP_ANSWER &&
+		fact->group_fact.ticket >= FIRST_TICKET;
+
+	if (is_answer) {
+		check_commit(world, &fact->group_fact, node->place);
+		on_answer(world, &fact->group_fact);
+	} else if (node == world->worker && fact->kind == NODE_STREAM) {
+		on_worker_fact(world, &fact->stream);
+	}
+	return is_answer;
+}
+
 static bool run_node(struct sim *sim, struct sim_node *node)
 {
 	struct operations_world *world = sim->observer;
-	bool is_replica = node != world->worker, had_facts = false;
-	struct node_fact fact;
+	bool is_replica = node != world->worker;
 
 	if (is_replica && !world->stream.disks.host[node->place].replica)
 		return false;
-	while (node_next_fact(node->node, &fact)) {
-		if (fact.kind == NODE_GROUP && fact.group_fact.kind == GROUP_ANSWER && fact.group_fact.ticket >= FIRST_TICKET) {
-			check_commit(world, &fact.group_fact, node->place);
-			on_answer(world, &fact.group_fact);
-		} else if (is_replica) {
-			stream_cluster_on_fact(&world->stream, node->place, &fact);
-		} else if (fact.kind == NODE_STREAM) {
-			on_worker_fact(world, &fact.stream);
-		}
-		blob_drop(fact.stream.message);
-		blob_drop(fact.group_fact.bytes);
-		had_facts = true;
-	}
+	bool had_facts = stream_cluster_take_facts(&world->stream, node, take_fact);
+
 	if (is_replica)
 		stream_cluster_turn(&world->stream, node->place);
+	else
+		turn_worker(world);
 	return had_facts;
 }
 
@@ -297,24 +367,13 @@ static void on_tick(struct sim *sim, void *subject)
 	if (sim->now < FAULTS_UNTIL && draw(world, 50) == 0)
 		world->offered = u64_min(world->offered + draw(world, 10), RECORDS);
 	if (draw(world, 10) == 0 && stream_cluster_find_leader(&world->stream, &leader))
-		append_records(world, leader);
+		stream_cluster_append(&world->stream, leader, world->offered, digit_of);
 	tick_operator(world);
-	stream_cluster_step_disks(&world->stream);
-	for (size_t place = 0; place < world->stream.cluster.members; place++) {
-		struct stream_host *host = &world->stream.disks.host[place];
-
-		if (!host->replica || !is_active(&sim->node[place]))
-			continue;
-		msec due = msec_min(stream_replica_deadline(host->replica),
-			delivery_due(world->stream.readers[place].delivery));
-		bool needs_turn = host->has_input || due <= sim->now;
-
-		host->has_input = false;
-		if (needs_turn)
-			sim_turn(sim, &sim->node[place]);
-	}
+	stream_cluster_turn_due(&world->stream);
+	if (world->jobs > 0 && stream_cluster_is_active(world->worker))
+		sim_turn(sim, world->worker);
 	(void)check_replicas(world);
-	sim_at(sim, &world->tick, sim->now + TICK);
+	sim_at(sim, &world->stream.tick, sim->now + TICK);
 }
 
 /* Whether the leader has committed the group; with `is_finished`, also that it has no record left. */
@@ -354,13 +413,15 @@ static void play(struct operations_world *world)
 
 	log_cluster_repair(&world->stream.cluster);
 	start_worker(world);
-	sim_at(sim, &world->tick, 0);
+	sim_at(sim, &world->stream.tick, 0);
 	settle(world, false);
 	while (sim->now < FAULTS_UNTIL && !world->stream.cluster.failure) {
 		begin(world, OPERATION_PAUSE + draw(world, OPERATION_REWIND - OPERATION_PAUSE + world->has_rewinds));
 		sim_run_until(sim, sim->now + (msec)draw(world, 60)); /* a fault then often finds the operation in flight */
 		if (world->has_faults && draw(world, 4) == 0)
 			log_cluster_cause_fault(&world->stream.cluster, FAULTS_UNTIL + 60);
+		if (world->has_faults && draw(world, 40) == 0 && stream_cluster_is_active(world->worker))
+			sim_pause(sim, world->worker->place, 1 + (msec)draw(world, LONG_COMMAND));
 		sim_run_until(sim, sim->now + (msec)draw(world, 800));
 	}
 	log_cluster_repair(&world->stream.cluster);
@@ -378,11 +439,9 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	stream_cluster_open(&world->stream, seed, 1, is_verbose);
 	world->stream.timing = raft_timing_default; /* heartbeats are most of the cost of a seed */
 	world->count = count;
-	world->sim = world->stream.cluster.sim;
-	world->sim->program = run_node;
-	world->sim->observer = world;
-	world->tick = (struct sim_event){.happen = on_tick, .subject = world};
+	world->sim = stream_cluster_set_world(&world->stream, world, run_node, on_tick);
 	world->worker = &world->sim->node[world->stream.cluster.members];
+	world->no_start_from = MSEC_NEVER;
 	world->has_faults = draw(world, 4) > 0;
 	world->has_rewinds = draw(world, 2) == 0;
 	world->order = draw(world, 2) == 0 ? ORDER_NONE : ORDER_BY_KEY;
@@ -390,7 +449,6 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	for (size_t offset = 0; offset < RECORDS; offset++)
 		world->failures[offset] = draw(world, 8) == 0 ? 1 + (uint8_t)draw(world, 3) : 0;
 	play(world);
-	sim_cancel(world->sim, &world->tick);
 	sim_crash(world->sim, world->worker->place, false);
 	const char *failure = stream_cluster_close(&world->stream);
 

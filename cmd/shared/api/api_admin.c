@@ -65,7 +65,8 @@ struct admin_order api_admin_order(const struct api_request *request)
 		.operation = {.kind = member[API_NOW].name ? OPERATION_RETRY_NOW : orders[request->action].kind,
 			.is_for_all = member[API_ALL].name != NULL,
 			.offsets = buffer_bytes(&request->offsets),
-			.retry = request->group.mode.retry},
+			.retry = request->group.mode.retry,
+			.flags = request->group.clears},
 		.mode = request->group.mode,
 		.criteria = criteria_bytes(request->selection.criteria),
 		.accepts_policy = member[API_IF_ABSENT].name != NULL};

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cmd/shared/api/api_settings.h"
+#include "cmd/shared/options/setting_text.h"
 #include "stores/values/document.h"
 #include "streams/ledger/group_operation.h"
 #include "streams/ledger/stream_lease.h"
@@ -22,8 +23,19 @@ static bool read_text(const struct api_value *value, size_t most, char *out, str
 	return is_valid || api_fail(error, 400, "usage", "'%s' must have 1 to %zu bytes", value->name, most);
 }
 
-bool api_group_read(const struct api_value member[API_MEMBERS], struct api_group *out, struct api_error *error)
+/* Returns `flag` if the value is "none", and then removes it. */
+static unsigned take_none(struct api_value *value, enum group_operation_flag flag)
 {
+	if (!value->name || !bytes_equal(value->json, bytes_of_text("\"" SETTING_NONE "\"")))
+		return 0;
+	value->name = NULL;
+	return flag;
+}
+
+bool api_group_read(const struct api_value member[API_MEMBERS], bool is_edit, struct api_group *out, struct api_error *error)
+{
+	struct api_value policy[API_MEMBERS] = {[API_ATTEMPTS] = member[API_ATTEMPTS], [API_BACKOFF] = member[API_BACKOFF]};
+
 	*out = (struct api_group){.mode.order = member[API_ORDER_BY].name ? ORDER_BY_KEY : ORDER_NONE};
 	if (!read_text(&member[API_AS], ENTRY_NAME_MAX, out->name, error))
 		return false;
@@ -31,7 +43,10 @@ bool api_group_read(const struct api_value member[API_MEMBERS], struct api_group
 		return api_fail(error, 400, "usage", "'as' has a control character, or looks like a mistyped id");
 	if (member[API_ORDER_BY].name && !read_text(&member[API_ORDER_BY], GROUP_FIELD_MAX, out->mode.field, error))
 		return false;
-	if (!api_settings_read_retry(member, &out->mode.retry, error))
+	if (is_edit)
+		out->clears = take_none(&policy[API_ATTEMPTS], OPERATION_CLEARS_ATTEMPTS) |
+			take_none(&policy[API_BACKOFF], OPERATION_CLEARS_BACKOFF);
+	if (!api_settings_read_retry(policy, &out->mode.retry, error))
 		return false;
 	return group_operation_takes_policy(out->mode.retry) ||
 		api_fail(error, 400, "operand", "'attempts' must be below 4294967295, or \"inf\"");

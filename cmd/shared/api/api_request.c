@@ -217,7 +217,7 @@ static bool read_for_stream(struct api_request *request, struct api_error *error
 		(request->action == API_DO_GROUP_CLAIM && selection->from.origin.kind == ORIGIN_LAST))
 		return api_fail(error, 400, "usage", "'%s' must be begin, end, an offset, " STREAM_OFFSET_TIMES,
 			request->action == API_DO_REWIND ? "to" : "from");
-	return api_group_read(request->member, &request->group, error);
+	return api_group_read(request->member, request->action == API_DO_EDIT_GROUP, &request->group, error);
 }
 
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error)

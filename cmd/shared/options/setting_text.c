@@ -10,7 +10,6 @@
 #include "core/base/text.h"
 #include "mesh/discovery/card.h"
 
-#define NONE "none"
 #define INF "inf"
 #define RANGE_MARK ".."
 #define LIMITS_MAX 4 /* words of a retention: one more than is valid */
@@ -37,7 +36,7 @@ static bool parse_retention(struct store_settings *settings, const char *text, c
 		limit[count] = word[count];
 		snprintf(word[count++], RETENTION_TEXT_SIZE, "%.*s", (int)next.size, (const char *)next.data);
 	} while (rest.size > 0 && count < LIMITS_MAX);
-	if (strcmp(text, NONE) != 0 && !retention_text_read(&(struct texts){limit, count}, NULL, &retention, problem))
+	if (strcmp(text, SETTING_NONE) != 0 && !retention_text_read(&(struct texts){limit, count}, NULL, &retention, problem))
 		return false;
 	settings->keep = retention;
 	settings->named |= SETTING_BIT(SETTING_KEEP);
@@ -95,7 +94,7 @@ static bool parse_tag(struct store_settings *settings, enum setting setting, con
 			row->name, strlen(text));
 		return false;
 	}
-	store_settings_set_text(settings, setting, bytes_of_text(strcmp(text, NONE) == 0 ? "" : text));
+	store_settings_set_text(settings, setting, bytes_of_text(strcmp(text, SETTING_NONE) == 0 ? "" : text));
 	return true;
 }
 
@@ -117,7 +116,7 @@ static bool read_number(const struct setting_row *row, const char *text, uint64_
 
 static void explain_number(const struct setting_row *row, const char *text, char problem[SETTING_PROBLEM_SIZE])
 {
-	const char *or_word = row->traits & SETTING_TAKES_NONE ? " or " NONE
+	const char *or_word = row->traits & SETTING_TAKES_NONE ? " or " SETTING_NONE
 		: row->traits & SETTING_TAKES_INF              ? " or " INF
 							       : "";
 	char least[RETENTION_TEXT_SIZE];
@@ -137,7 +136,7 @@ static bool parse_number(struct store_settings *settings, enum setting setting, 
 	char problem[SETTING_PROBLEM_SIZE])
 {
 	const struct setting_row *row = &setting_rows[setting];
-	bool is_none = (row->traits & SETTING_TAKES_NONE) && strcmp(text, NONE) == 0;
+	bool is_none = (row->traits & SETTING_TAKES_NONE) && strcmp(text, SETTING_NONE) == 0;
 	uint64_t number = 0;
 
 	if (!is_none && !(read_number(row, text, &number) && store_settings_allows(setting, number))) {
@@ -194,11 +193,11 @@ const char *setting_text_format(const struct store_settings *settings, enum sett
 	} else if (form == SETTING_AS_TYPES || form == SETTING_AS_TAG) {
 		const char *text = store_settings_text(settings, setting);
 
-		snprintf(out, SETTING_TEXT_SIZE, "%s", *text ? text : NONE);
+		snprintf(out, SETTING_TEXT_SIZE, "%s", *text ? text : SETTING_NONE);
 	} else if (form == SETTING_AS_TIMING) {
 		snprintf(out, SETTING_TEXT_SIZE, "%s", timings[store_settings_number(settings, setting)]);
 	} else if (store_settings_number(settings, setting) == 0) {
-		snprintf(out, SETTING_TEXT_SIZE, NONE);
+		snprintf(out, SETTING_TEXT_SIZE, SETTING_NONE);
 	} else {
 		uint64_t number = store_settings_number(settings, setting);
 

@@ -7,6 +7,7 @@
 #include "core/wire/advice.h"
 
 #define SETTING_TEXT_SIZE (SETTING_TAG_MAX + 1)
+#define SETTING_NONE "none" /* the value that removes a setting */
 #define SETTING_PROBLEM_SIZE 256
 
 /*

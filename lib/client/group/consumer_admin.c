@@ -202,7 +202,8 @@ static void encode_put(struct consumer_admin *admin, struct buffer *out)
 	} else if (admin->puts + 1 == SWAPS_MAX) {
 		put.expected = STREAM_ANY_VERSION;
 		checkpoint.exposed = UINT64_MAX;
-		checkpoint.lessees = group_lessees_unknown();
+		if (checkpoint.mode.order != ORDER_NONE)
+			checkpoint.lessees = group_lessees_unknown();
 	}
 	if (order->action != ADMIN_DELETE) {
 		checkpoint_encode(&checkpoint, &encoded);

@@ -157,7 +157,7 @@ static enum format format_for(const struct group_checkpoint *checkpoint, struct 
 	for (size_t i = 0; i < checkpoint->records.count; i++)
 		if (checkpoint->records.record[i].state >= CHECKPOINT_WAITING)
 			return FORMAT_WITH_POLICY;
-	return group_mode_is_default(&checkpoint->mode) ? FORMAT_PLAIN : FORMAT_WITH_MODE;
+	return group_mode_is_default(&checkpoint->mode) && checkpoint->lessees.size == 0 ? FORMAT_PLAIN : FORMAT_WITH_MODE;
 }
 
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)

@@ -2,7 +2,7 @@
  * checkpoint.h - the committed state of one consumer group of a replicated stream.
  *
  *      [1, label, criteria, cursor, exposed, missed, epoch, members, records]
- *      [2, the same fields, the stored mode of group_mode.h]     only if the mode is not the default; it needs the gate
+ *      [2, the same fields, the stored mode of group_mode.h]     only with a mode or lessees; it needs the gate
  *      [3, the fields of format 2, backoff, is_on_hold, errors, receipts]
  *                                                                only if one of these is set, or a record waits or is leased
  *

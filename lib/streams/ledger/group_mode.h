@@ -3,7 +3,7 @@
  *
  *      mode     [order, field, attempts]     attempts: 0 if unset, 2^32 - 1 for no limit
  *      backoff  [first, last]     it travels and is stored apart from the mode, which version 0.7 must be able to read
- *      stored   [mode, lessees]     lessees: a byte string with the big-endian keys of the members that may hold a lease
+ *      stored   [mode, lessees]     lessees: a byte string with the big-endian keys of the members that may run commands
  */
 #ifndef LEDGER_GROUP_MODE_H
 #define LEDGER_GROUP_MODE_H

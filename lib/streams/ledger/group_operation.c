@@ -8,8 +8,8 @@
 #include "core/base/search.h"
 #include "core/wire/cbor.h"
 
-#define OPERATION_FIELDS 9
-#define RESULT_FIELDS 5
+#define OPERATION_FIELDS 10
+#define RESULT_FIELDS 6
 #define RECEIPT_FIELDS 3
 
 static size_t offset_count(const struct group_operation *operation)
@@ -50,6 +50,15 @@ bool group_operation_selects(const struct group_operation *operation, uint64_t o
 	return operation->is_for_all || (low < offset_count(operation) && offset_at(operation, low) == offset);
 }
 
+struct retry_policy group_operation_edit_policy(const struct group_operation *edit, struct retry_policy present)
+{
+	if (edit->flags & OPERATION_CLEARS_ATTEMPTS)
+		present.attempts = 0;
+	if (edit->flags & OPERATION_CLEARS_BACKOFF)
+		present.backoff = (struct backoff_range){0, 0};
+	return retry_policy_merge(edit->retry, present);
+}
+
 enum error group_result_error(const struct group_result *result, bool was_resent)
 {
 	if (result->verdict == OPERATION_MALFORMED)
@@ -71,6 +80,7 @@ void group_operation_encode(const struct group_operation *operation, struct buff
 	cbor_put_uint(out, operation->retry.attempts);
 	cbor_put_int(out, operation->retry.backoff.first);
 	cbor_put_int(out, operation->retry.backoff.last);
+	cbor_put_uint(out, operation->flags);
 }
 
 static bool has_valid_offsets(const struct group_operation *operation)
@@ -102,6 +112,7 @@ enum error group_operation_decode(struct bytes encoded, struct group_operation *
 	read.retry.attempts = cbor_uint(&in);
 	read.retry.backoff.first = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
 	read.retry.backoff.last = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
+	read.flags = (unsigned)cbor_uint_up_to(&in, OPERATION_FLAGS);
 	if (cbor_end(&in) != OK || read.kind < OPERATION_INSPECT || !has_valid_offsets(&read) ||
 		!group_operation_takes_policy(read.retry))
 		return ERROR_MALFORMED;
@@ -117,6 +128,7 @@ void group_result_encode(const struct group_result *result, struct buffer *out)
 	cbor_put_uint(out, result->lost);
 	cbor_put_uint(out, result->running);
 	cbor_put_bool(out, result->is_on_hold);
+	cbor_put_uint(out, result->lost_members);
 }
 
 enum error group_result_decode(struct bytes encoded, struct group_result *out)
@@ -130,6 +142,7 @@ enum error group_result_decode(struct bytes encoded, struct group_result *out)
 	read.lost = cbor_uint(&in);
 	read.running = cbor_uint(&in);
 	read.is_on_hold = cbor_bool(&in);
+	read.lost_members = cbor_uint(&in);
 	if (cbor_end(&in) != OK)
 		return ERROR_MALFORMED;
 	*out = read;

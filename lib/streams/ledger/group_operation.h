@@ -1,8 +1,8 @@
 /*
  * group_operation.h - an operator's change to a consumer group of a replicated stream, and its result. All are CBOR arrays.
  *
- *      operation   [kind, group, after, offset, is_for_all, offsets, attempts, first delay, last delay]
- *      result      [verdict, records, lost, running, is_on_hold]
+ *      operation   [kind, group, after, offset, is_for_all, offsets, attempts, first delay, last delay, flags]
+ *      result      [verdict, records, lost, running, is_on_hold, lost members]
  *      receipts    [count, request, records, lost, request, records, lost ...]       the newest first
  *
  * A client resends an operation until it has the result. The group's checkpoint has the receipts of its latest operations, so
@@ -31,6 +31,13 @@ enum group_operation_kind {
 	OPERATION_REWIND
 };
 
+enum group_operation_flag {
+	OPERATION_ASSUMES_DEAD = 1, /* PAUSE: the lost members (member_roster.h) run no command */
+	OPERATION_CLEARS_ATTEMPTS = 2, /* EDIT: the stream's value applies again */
+	OPERATION_CLEARS_BACKOFF = 4,
+	OPERATION_FLAGS = 7
+};
+
 struct group_operation {
 	enum group_operation_kind kind;
 	struct id group;
@@ -39,6 +46,7 @@ struct group_operation {
 	bool is_for_all; /* RETRY, RETRY_NOW and DISMISS; otherwise they apply to `offsets` */
 	struct bytes offsets; /* ascending, as big-endian numbers of 8 bytes; borrowed */
 	struct retry_policy retry; /* EDIT: its unset parts do not change */
+	unsigned flags;
 };
 
 enum group_verdict {
@@ -52,9 +60,10 @@ struct group_result {
 	enum group_verdict verdict;
 	uint64_t records; /* that it has changed. REWIND: the unfinished records that it has skipped */
 	uint64_t lost; /* DISMISS. REWIND: the records from its offset on that were deleted before it took effect */
-	/* These two describe the group when the result is sent. A record runs until its outcome is committed. */
+	/* These three describe the group when the result is sent. A record runs until its outcome is committed. */
 	uint64_t running; /* records that members may be processing; at least 1 if that is unknown */
 	bool is_on_hold;
+	uint64_t lost_members; /* they have not reported their commands since a link ended; each counts 1 in `running` */
 };
 
 /* The encoders append. */
@@ -67,6 +76,7 @@ MUST_CHECK enum error group_result_decode(struct bytes encoded, struct group_res
 enum error group_result_error(const struct group_result *result, bool was_resent);
 void group_operation_sort_offsets(struct buffer *offsets); /* for group_operation.offsets; also removes duplicates */
 bool group_operation_takes_policy(struct retry_policy retry); /* a group can store it */
+struct retry_policy group_operation_edit_policy(const struct group_operation *edit, struct retry_policy present);
 bool group_operation_selects(const struct group_operation *operation, uint64_t offset);
 
 /* Empty or malformed receipts are those of a group without operations. */

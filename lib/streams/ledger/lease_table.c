@@ -1,6 +1,8 @@
 /* lease_table.c - see lease_table.h. */
 #include "streams/ledger/lease_table.h"
 
+#include <stdlib.h>
+
 #include "core/base/memory.h"
 #include "streams/ledger/stream_lease.h"
 
@@ -92,5 +94,45 @@ msec lease_table_last_due(const struct lease_table *table)
 	TABLE_EACH (const struct record_holder, holder, &table->holders)
 		LIST_EACH_OF (const struct record_lease, lease, place, &holder->leases)
 			last = msec_max(last, (msec)lease->expiry.key);
+	return last;
+}
+
+static int compare_offsets(const void *a, const void *b)
+{
+	uint64_t one = ((const struct dropped_lease *)a)->offset, other = ((const struct dropped_lease *)b)->offset;
+
+	return (one > other) - (one < other);
+}
+
+void dropped_leases_init(struct dropped_leases *dropped, const struct lease_table *table)
+{
+	*dropped = (struct dropped_leases){.lease = memory_new(table->count * sizeof *dropped->lease)};
+	TABLE_EACH (const struct record_holder, holder, &table->holders)
+		LIST_EACH_OF (const struct record_lease, lease, place, &holder->leases)
+			dropped->lease[dropped->count++] = (struct dropped_lease){lease->record->offset, holder->id,
+				(msec)lease->expiry.key};
+	qsort(dropped->lease, dropped->count, sizeof *dropped->lease, compare_offsets);
+}
+
+void dropped_leases_fini(struct dropped_leases *dropped)
+{
+	memory_free(dropped->lease);
+	*dropped = (struct dropped_leases){.count = 0};
+}
+
+msec dropped_leases_end(struct dropped_leases *dropped, struct bytes leases)
+{
+	msec last = 0;
+
+	for (size_t i = 0; dropped->count > 0 && i < leases.size / STREAM_LEASE_SIZE; i++) {
+		struct stream_lease ended = stream_lease_at(leases, i);
+		struct dropped_lease *lease = bsearch(&(struct dropped_lease){.offset = ended.offset}, dropped->lease,
+			dropped->count, sizeof *lease, compare_offsets);
+
+		if (lease != NULL && lease->holder == ended.holder)
+			lease->due = 0;
+	}
+	for (size_t i = 0; i < dropped->count; i++)
+		last = msec_max(last, dropped->lease[i].due);
 	return last;
 }

@@ -41,4 +41,18 @@ struct record_lease *lease_table_first_of(const struct lease_table *table, uint6
 struct record_lease *lease_table_next_due(const struct lease_table *table, msec *due); /* *due is then MSEC_NEVER */
 msec lease_table_last_due(const struct lease_table *table); /* 0: no lease has started */
 
+/* The leases of a table that is emptied, whose holders may still be processing their records. */
+struct dropped_leases { /* zero-initialised is empty */
+	struct dropped_lease {
+		uint64_t offset, holder;
+		msec due; /* 0: it has not started, or its holder has reported a result */
+	} *lease; /* by offset */
+	size_t count;
+};
+
+void dropped_leases_init(struct dropped_leases *dropped, const struct lease_table *table);
+void dropped_leases_fini(struct dropped_leases *dropped);
+/* Ends those among `leases`, which are from stream_lease_put. Returns when the last of the others expires; 0: none is left. */
+msec dropped_leases_end(struct dropped_leases *dropped, struct bytes leases);
+
 #endif

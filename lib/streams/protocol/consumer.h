@@ -211,8 +211,9 @@ void consumer_taken(struct streams *streams, link_id link, uint64_t next, struct
  * consumer_taken: `next` is then how many of the records in the facts of this link were taken so far. A link that is gone is fine.
  */
 void consumer_done(struct streams *streams, link_id link, uint64_t sequence, enum task_outcome outcome, struct outbox *out);
-/* Whether the record has no result yet, and the producer has sent it on the link that is open now. */
+/* Whether the record may start: it has no result yet, it was sent on the link that is open now, and its group is not on hold. */
 bool consumer_is_assigned(const struct streams *streams, link_id link, uint64_t sequence);
+bool consumer_is_on_hold(const struct consumer *consumer);   /* the owner must return the records that it has not started */
 /* As consumer_done(TASK_FAILED), with details. A producer of version 0.7 gets only the status. */
 void consumer_fail(struct streams *streams, link_id link, uint64_t sequence, const struct member_failure *failed,
 	struct outbox *out);

@@ -221,10 +221,8 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 			account_set_block(account, record, BLOCK_DISMISSED); /* this run stores dead letters */
 		if (record->due_date != 0)
 			crew_restore_delay(crew, now, record);
-		if (record->holder != 0 && !record->is_leased && !crew_is_ordered(crew)) {
+		if (record->holder != 0 && !record->is_leased && !crew_is_ordered(crew))
 			crew->reclaim_until = now + RECLAIM_WITHIN;
-			crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
-		}
 	}
 	crew_leases_restore(crew, now);
 	await_members(crew, now);
@@ -337,7 +335,7 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	/* A reconnection undoes no edit, but restores values that an election has lost before their commit. */
 	if (wish->intro.run == 0 || !crew_stores_0_8(crew))
 		crew->account->mode.retry = retry_policy_merge(wish->mode.retry, crew->account->mode.retry);
-	else
+	else if (crew->commit.receipts.size == 0)
 		crew->account->mode.retry = retry_policy_merge(crew->account->mode.retry, wish->mode.retry);
 	crew->workers++;
 	crew->commit.has_new_members = true;
@@ -366,8 +364,6 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	if (how->has_parted)
 		crew_take(worker, now, how->given);
 	left = worker->held_count;
-	if ((left > 0 || worker->carried_links > 0) && !how->has_parted)
-		crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
 	crew_lease_leave(worker, how);
 	crew_take_back(worker, now, how);
 	outcome_count_departure(worker, how);

@@ -268,9 +268,10 @@ static void report_policy(struct subscription *worker, msec now, struct outbox *
 	struct retry_policy policy = crew_policy(worker->crew);
 
 	if (worker->work == WORK_UNSAID ||
-		(policy.attempts == worker->policy.attempts && backoff_range_equal(policy.backoff, worker->policy.backoff)))
+		(policy.attempts == worker->terms.policy.attempts &&
+			backoff_range_equal(policy.backoff, worker->terms.policy.backoff)))
 		return;
-	worker->policy = policy;
+	worker->terms.policy = policy;
 	subscription_send(worker, now, stream_wire_policy(&policy), out);
 }
 
@@ -543,11 +544,25 @@ static void send_gap_and_end(struct crew *crew, msec now, struct outbox *out)
 	}
 }
 
+/* HOLD precedes the records that a member gets back after a reconnect, so it starts none of them. */
+static void report_hold(struct crew *crew, msec now, struct outbox *out)
+{
+	LIST_EACH_OF (struct subscription, worker, member_place, &crew->members) {
+		if (worker->terms.is_on_hold == crew->account->is_on_hold || worker->work == WORK_UNSAID || worker->ended)
+			continue;
+		worker->terms.is_on_hold = crew->account->is_on_hold;
+		subscription_send(worker, now, stream_wire_hold(worker->terms.is_on_hold), out);
+	}
+}
+
 void crew_feed(struct crew *crew, msec now, struct outbox *out)
 {
 	msec due, retry_due;
 
 	ASSERT(crew_attendance(crew) > 0);
+	crew->scanned = now == crew->scanned_at ? crew->scanned : 0;
+	crew->scanned_at = now;
+	report_hold(crew, now, out);
 	crew_memory_begin(crew);
 	crew_wake(crew, now);
 	crew_leases_expire(crew, now);
@@ -556,6 +571,8 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 	due = crew_leases_grant(crew, now, out);
 	due = msec_min(due, deliver_to_claims(crew, now));
 	due = msec_min(due, deliver(crew, now, out));
+	if (crew_has_scanned_enough(crew))
+		due = msec_min(due, now + 1);
 	if (crew->survey.records > 0)
 		LIST_EACH_OF (struct subscription, worker, member_place, &crew->members)
 			report_fields(worker, now, out);

@@ -9,6 +9,9 @@
  *      L5  A group that replaces a deleted one delivers nothing until the leases of the deleted one have expired.
  *      L6  To wait out the leases of callers (leader_leases.c), a group adds a lessee that never reports. Its key is the
  *          duration, so that a later leader waits as long. Without an order, it delays only the end of a pause's wait.
+ *          The leader that has dropped those leases ends the wait when their holders have reported them.
+ *      L7  A leader stores the roster (ledger/member_roster.h) of a group without order among the lessees. As in L3, a member
+ *          gets no new record before a committed checkpoint lists it.
  */
 #include "streams/protocol/streams_internal.h"
 
@@ -17,6 +20,7 @@
 
 #define GRANT_MIN 2000 /* msec; a shorter lease is neither granted nor used for a new record */
 #define STALL_MIN 3000 /* msec between two ticks, which shows that this process did not run */
+#define LESSEE_SIZE 160 /* bytes; also for an entry of the roster */
 
 struct lessee {
 	struct subscription *member; /* NULL: it is not connected */
@@ -27,6 +31,7 @@ struct lessee {
 	msec granted_until; /* on the current link, approximately */
 	msec request; /* the time in its unanswered RENEW */
 	msec answer_at; /* MSEC_NEVER: there is none */
+	struct dropped_leases awaited; /* L6; empty if it waits for anything else */
 };
 
 struct deleted_group {
@@ -40,16 +45,30 @@ static bool is_duration(uint64_t key)
 	return key >= STREAM_LEASE_TTL_MIN && key <= STREAM_LEASE_TTL_MAX;
 }
 
-static void update_stored_list(struct crew *crew)
+/* A new leader keeps a stored roster before it knows its capabilities. */
+static bool stores_roster(const struct crew *crew)
 {
-	bool fits = crew->lessees.count <= GROUP_LESSEES_MAX;
+	return crew_stores_0_8(crew) || crew->account->lessees.size > 0;
+}
+
+static void store_key(struct crew *crew, uint64_t key)
+{
+	bytes_put_be64(buffer_extend(&crew->account->lessees, sizeof key), key);
+}
+
+void crew_leases_store(struct crew *crew)
+{
+	size_t listed = stores_roster(crew) ? crew->roster.entries.count : 0;
+	bool fits = crew->lessees.count + listed <= GROUP_LESSEES_MAX;
 
 	buffer_clear(&crew->account->lessees);
 	if (!fits)
 		buffer_append(&crew->account->lessees, group_lessees_unknown());
 	for (size_t i = 0; i < crew->lessees.count; i++)
 		if (fits || is_duration(crew->lessees.slot[i].key))
-			bytes_put_be64(buffer_extend(&crew->account->lessees, sizeof(uint64_t)), crew->lessees.slot[i].key);
+			store_key(crew, crew->lessees.slot[i].key);
+	for (size_t i = 0; fits && i < listed; i++)
+		store_key(crew, crew->roster.entries.slot[i].key);
 	crew->commit.has_new_members = true;
 }
 
@@ -79,15 +98,21 @@ static void unlock_keys(struct crew *crew, struct lessee *lessee)
 	queue_fini(&lessee->keys);
 }
 
+static void free_lessee(struct crew *crew, struct lessee *lessee)
+{
+	unlock_keys(crew, lessee);
+	dropped_leases_fini(&lessee->awaited);
+	memory_free(lessee);
+}
+
 static void remove_lessee(struct crew *crew, uint64_t key)
 {
 	struct lessee *lessee = number_table_remove(&crew->lessees, key);
 
 	if (lessee == NULL)
 		return;
-	unlock_keys(crew, lessee);
-	memory_free(lessee);
-	update_stored_list(crew);
+	free_lessee(crew, lessee);
+	crew_leases_store(crew);
 }
 
 void crew_leases_restore(struct crew *crew, msec now)
@@ -97,9 +122,23 @@ void crew_leases_restore(struct crew *crew, msec now)
 	for (size_t at = 0; at + sizeof(uint64_t) <= stored.size; at += sizeof(uint64_t)) {
 		uint64_t key = bytes_get_be64(stored.data + at);
 
-		if ((crew_is_ordered(crew) || is_duration(key)) && number_table_get(&crew->lessees, key) == NULL)
+		if (!crew_is_ordered(crew) && !is_duration(key))
+			member_roster_add_lost(&crew->roster, key);
+		else if (number_table_get(&crew->lessees, key) == NULL)
 			(void)add_lessee(crew, now, key);
 	}
+}
+
+/* Returns the lessee of L6, or NULL. */
+static struct lessee *find_waiter(const struct crew *crew)
+{
+	for (size_t i = 0; i < crew->lessees.count; i++) {
+		struct lessee *lessee = crew->lessees.slot[i].value;
+
+		if (is_duration(crew->lessees.slot[i].key) && lessee->member == NULL)
+			return lessee;
+	}
+	return NULL;
 }
 
 /* L6 */
@@ -119,7 +158,29 @@ void crew_leases_wait_out(struct crew *crew, msec now, msec until)
 
 	if (number_table_get(&crew->lessees, key) == NULL)
 		(void)add_lessee(crew, now, key);
-	update_stored_list(crew);
+	crew_leases_store(crew);
+}
+
+void crew_leases_wait_for_holders(struct crew *crew, msec now)
+{
+	bool was_waiting = find_waiter(crew) != NULL;
+
+	crew_leases_wait_out(crew, now, lease_table_last_due(&crew->callers.leases));
+	struct lessee *waiter = find_waiter(crew);
+
+	if (waiter != NULL && !was_waiting)
+		dropped_leases_init(&waiter->awaited, &crew->callers.leases);
+}
+
+void crew_leases_note_results(struct crew *crew, msec now, struct bytes leases)
+{
+	struct lessee *waiter = find_waiter(crew);
+
+	if (waiter == NULL || waiter->awaited.count == 0)
+		return;
+	waiter->expires_at = dropped_leases_end(&waiter->awaited, leases);
+	if (crew_attendance(crew) > 0)
+		stream_timer_set(crew->producer->streams, &crew->timer, now);
 }
 
 void crew_leases_note_deletion(const struct crew *crew, msec now)
@@ -159,8 +220,47 @@ void crew_leases_inherit(struct crew *crew, msec now)
 void crew_leases_fini(struct crew *crew)
 {
 	for (size_t i = 0; i < crew->lessees.count; i++)
-		unlock_keys(crew, crew->lessees.slot[i].value);
-	number_table_free_all(&crew->lessees);
+		free_lessee(crew, crew->lessees.slot[i].value);
+	number_table_fini(&crew->lessees);
+	member_roster_fini(&crew->roster);
+}
+
+size_t crew_leases_memory(const struct crew *crew)
+{
+	const struct lessee *waiter = find_waiter(crew);
+
+	return (crew->lessees.count + crew->roster.entries.count) * LESSEE_SIZE +
+		(waiter != NULL ? waiter->awaited.count * sizeof *waiter->awaited.lease : 0);
+}
+
+/* L7. A member whose key is reserved or in use gets a random one, under which it can never return. */
+static void join_roster(struct subscription *worker)
+{
+	struct crew *crew = worker->crew;
+	uint64_t key = worker->key, serial = ++crew->lessees_added;
+
+	while (key <= STREAM_LEASE_TTL_MAX || (worker->roster_entry = member_roster_join(&crew->roster, key, serial)) == NULL)
+		key = rng_next(&crew->producer->streams->keys);
+	crew_leases_store(crew);
+}
+
+static void leave_roster(struct subscription *worker, const struct departure *how)
+{
+	enum roster_departure drop = worker->held_count > 0 ? ROSTER_DROPS_WITH_RECORDS : ROSTER_DROPS_IDLE;
+
+	member_roster_leave(&worker->crew->roster, worker->roster_entry, how->has_parted ? ROSTER_PARTS : drop);
+	worker->roster_entry = NULL;
+	crew_leases_store(worker->crew);
+}
+
+/* A member of version 0.7 never reports. */
+void crew_leases_forget_lost(struct crew *crew)
+{
+	member_roster_forget_lost(&crew->roster);
+	LIST_EACH_OF (struct subscription, worker, member_place, &crew->members)
+		if (worker->roster_entry != NULL && worker->work == WORK_UNSAID)
+			member_roster_report(worker->roster_entry, 0);
+	crew_leases_store(crew);
 }
 
 void crew_lease_join(struct subscription *worker, msec now)
@@ -168,12 +268,14 @@ void crew_lease_join(struct subscription *worker, msec now)
 	struct crew *crew = worker->crew;
 	struct lessee *lessee = number_table_get(&crew->lessees, worker->key);
 
+	if (!crew_is_ordered(crew) && crew->producer->options.is_leader && worker->runs_commands)
+		join_roster(worker);
 	if (!crew_is_ordered(crew) || (lessee != NULL && lessee->member != NULL))
 		return; /* a member with the key of another gets no lease */
 	if (lessee == NULL) {
 		lessee = add_lessee(crew, now, worker->key);
 		lessee->has_reported = true;
-		update_stored_list(crew);
+		crew_leases_store(crew);
 	}
 	lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
 	lessee->member = worker;
@@ -184,6 +286,8 @@ void crew_lease_leave(struct subscription *worker, const struct departure *how)
 {
 	struct lessee *lessee = worker->lessee;
 
+	if (worker->roster_entry != NULL)
+		leave_roster(worker, how);
 	if (lessee == NULL)
 		return;
 	worker->lessee = NULL;
@@ -314,7 +418,7 @@ bool crew_leases_are_known(const struct crew *crew)
 
 uint64_t crew_leases_count_running(const struct crew *crew)
 {
-	uint64_t count = 0;
+	uint64_t count = member_roster_count_unknown(&crew->roster);
 
 	TABLE_EACH (const struct lessee, lessee, &crew->lessees)
 		count += lessee->has_reported ? lessee->keys.count - lessee->keys.first : 1;
@@ -323,5 +427,7 @@ uint64_t crew_leases_count_running(const struct crew *crew)
 
 bool crew_lease_allows(const struct subscription *worker, msec now)
 {
+	if (worker->roster_entry != NULL) /* L7 */
+		return worker->roster_entry->serial <= worker->crew->commit.lessees || !stores_roster(worker->crew);
 	return !crew_is_ordered(worker->crew) || (worker->lessee != NULL && now + GRANT_MIN <= worker->lessee->granted_until);
 }

@@ -8,8 +8,7 @@
 #include "core/base/minmax.h"
 #include "streams/protocol/streams_internal.h"
 
-#define GROUP_OVERHEAD 1024 /* bytes for a label, a filter and the smallest tables */
-#define LESSEE_SIZE 160 /* bytes */
+#define GROUP_OVERHEAD 1024 /* bytes for a label and the smallest tables */
 #define GROUP_SIZE (sizeof(struct crew) + sizeof(struct account) + GROUP_OVERHEAD)
 
 /* Fractions of the allowance. Records that are read again are needed first, so other copies leave room for them. */
@@ -93,7 +92,8 @@ static void release_records(struct crew *crew)
 static uint64_t fixed_size(const struct crew *crew)
 {
 	return GROUP_SIZE + crew->commit.encoded.capacity + crew->commit.failed.capacity * sizeof *crew->commit.failed.record +
-		crew->commit.errors.capacity + crew->commit.receipts.capacity + crew->lessees.count * LESSEE_SIZE;
+		crew->commit.errors.capacity + crew->commit.receipts.capacity + crew_leases_memory(crew) +
+		criteria_memory(crew->account->criteria);
 }
 
 void crew_memory_settle(struct crew *crew)

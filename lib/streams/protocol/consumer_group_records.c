@@ -115,7 +115,8 @@ struct open_record *crew_open_before(struct crew *crew, msec now, uint64_t end)
 	struct account *account = crew->account;
 	struct open_record *next = NULL;
 
-	while (next == NULL && !crew_is_at_limit(crew) && account->cursor < end && fetch(crew)) {
+	while (next == NULL && !crew_has_scanned_enough(crew) && !crew_is_at_limit(crew) && account->cursor < end &&
+		fetch(crew)) {
 		struct bytes encoded, record = record_cursor_peek(&crew->fresh, &encoded);
 
 		field_survey_add(&crew->survey, account->criteria, record);
@@ -130,6 +131,7 @@ struct open_record *crew_open_before(struct crew *crew, msec now, uint64_t end)
 			if (next == NULL)
 				crew_limit_copy(crew, open);
 		}
+		crew->scanned += next == NULL ? encoded.size : 0;
 		record_cursor_advance(&crew->fresh, 1);
 		account->cursor++;
 	}

@@ -52,7 +52,8 @@ static struct target target_of(const struct streams *streams, link_id id)
 
 void source_report_carried(struct source *source, struct outbox *out)
 {
-	if (source->leaders == NULL || !source->consumer->options.runs_commands || !stream_link_has_0_8(source->link))
+	if (source->leaders == NULL || !source->consumer->options.runs_commands || source_is_ordered(source) ||
+		!stream_link_has_0_8(source->link))
 		return;
 	uint64_t links = read_state_carried_links(source->read);
 
@@ -133,7 +134,15 @@ bool consumer_is_assigned(const struct streams *streams, link_id id, uint64_t se
 {
 	struct target target = target_of(streams, id);
 
-	return target.source != NULL && dedup_link_is_bound(&target.link->dedup, sequence);
+	return target.source != NULL && !target.source->is_on_hold && dedup_link_is_bound(&target.link->dedup, sequence);
+}
+
+bool consumer_is_on_hold(const struct consumer *consumer)
+{
+	TABLE_EACH (const struct source, source, &consumer->sources)
+		if (source->is_on_hold)
+			return true;
+	return false;
 }
 
 void consumer_fail(struct streams *streams, link_id id, uint64_t sequence, const struct member_failure *failed,

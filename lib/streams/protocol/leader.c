@@ -152,7 +152,12 @@ static void drop_deleted(struct account *group, uint64_t first)
 
 void leader_set_capabilities(struct producer *producer, uint64_t skills)
 {
+	bool has_changed = producer->storable != skills;
+
 	producer->storable = skills;
+	for (struct crew *crew = crew_after(producer, NULL); has_changed && crew != NULL; crew = crew_after(producer, crew))
+		if (crew->roster.entries.count > 0)
+			crew_leases_store(crew);
 }
 
 void leader_set_retry(struct producer *producer, struct retry_policy policy)

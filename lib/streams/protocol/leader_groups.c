@@ -300,8 +300,9 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	account->failed = failed.count;
 	struct crew *crew = crew_restore(producer, now, account);
 	crew->commit.failed = failed;
-	if (checkpoint->members > 0) /* they may have got records after this checkpoint */
-		crew->commit.holders_until = now + MEMBER_LEASE_EXPIRY;
+	if (checkpoint->members > 0 && checkpoint->lessees.size == 0 && checkpoint->receipts.size == 0 &&
+		!crew_is_ordered(crew))
+		crew->commit.unlisted_until = now + MEMBER_LEASE_EXPIRY;
 	buffer_append(&crew->commit.errors, checkpoint->errors);
 	buffer_append(&crew->commit.receipts, checkpoint->receipts);
 	crew_memory_settle(crew);

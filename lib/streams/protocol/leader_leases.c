@@ -7,7 +7,8 @@
  *          later leader has that state, and starts after the time from which the caller counts its lease.
  *      H2  A restored lease starts again. Its record is open, so it holds its key and no other.
  *      H3  In an ordered group, members get no record before an expiry is committed; the next leader would revive the lease.
- *      H4  A dropped lease counts as running until it would have expired. An ordered group delivers nothing until then.
+ *      H4  A dropped lease counts as running until it would have expired, or its holder reports a result. An ordered group
+ *          delivers nothing until then.
  *      H5  A copy of a claim never takes records from its holder, whose caller may have them.
  */
 #include "streams/protocol/leader.h"
@@ -151,7 +152,7 @@ void crew_drop_leases(struct crew *crew, msec now)
 {
 	struct lease_table *leases = &crew->callers.leases;
 
-	crew_leases_wait_out(crew, now, lease_table_last_due(leases)); /* H4 */
+	crew_leases_wait_for_holders(crew, now); /* H4 */
 	while (leases->count > 0)
 		(void)end_lease(crew, lease_table_first_of(leases, leases->holders.slot[leases->holders.count - 1].key));
 	crew->callers.needs_feed = true;
@@ -287,7 +288,8 @@ void crew_fill_claims(struct crew *crew, msec now)
 /* A claim does not report an empty group while records may only be delayed. Returns when the next one ends. */
 static msec end_waits(struct crew *crew, msec now)
 {
-	bool is_delayed = crew->asks || now < crew->reclaim_until || crew->callers.answer_bytes >= answers_limit(crew);
+	bool is_delayed = crew->asks || crew_has_scanned_enough(crew) || now < crew->reclaim_until ||
+		crew->callers.answer_bytes >= answers_limit(crew);
 	msec due = MSEC_NEVER;
 
 	is_delayed &= !crew->account->is_on_hold;
@@ -466,6 +468,9 @@ enum stream_lease_verdict leader_request_lease(struct producer *producer, msec n
 
 	if (request->kind == STREAM_LEASE_CLAIM)
 		verdict = admit(producer, now, &request->claim);
+	if (request->kind > STREAM_LEASE_RENEW)
+		for (struct crew *any = crew_after(producer, NULL); any != NULL; any = crew_after(producer, any))
+			crew_leases_note_results(any, now, request->leases); /* H4 */
 	if (request->kind > STREAM_LEASE_CANCEL)
 		verdict = find_group(producer, request->leases, &crew);
 	else

@@ -195,7 +195,11 @@ static bool revoke_stalled(struct subscription *subscription, msec now, struct o
 
 static uint64_t fixed_size(const struct producer *producer)
 {
-	return sizeof *producer + sizeof *producer->past + producer->write_times.capacity * 2 * sizeof(uint64_t) +
+	uint64_t filters = 0;
+
+	for (size_t i = 0; i < receiver_count(producer); i++)
+		filters += criteria_memory(receiver_at(producer, i)->criteria);
+	return filters + sizeof *producer + sizeof *producer->past + producer->write_times.capacity * 2 * sizeof(uint64_t) +
 		producer->served.capacity * sizeof *producer->served.slot +
 		receiver_count(producer) * (sizeof(struct subscription) + sizeof(struct stream_link));
 }

@@ -102,8 +102,6 @@ static uint64_t move(struct crew *crew, msec now, uint64_t wanted, struct outbox
 	uint64_t offset = u64_max(u64_min(wanted, producer->next), producer_first(producer));
 
 	crew_disconnect_members(crew, now, out); /* this can move the cursor back */
-	if (!crew_is_ordered(crew)) /* the checkpoint no longer shows a later leader that they have records */
-		crew_leases_wait_out(crew, now, crew->commit.holders_until);
 	uint64_t skipped = u64_less(offset, account->cursor);
 
 	LIST_EACH_OF (const struct open_record, record, place, &account->open) {
@@ -138,9 +136,11 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 	case OPERATION_PAUSE:
 	case OPERATION_RESUME:
 		account->is_on_hold = operation->kind == OPERATION_PAUSE;
+		if (operation->flags & OPERATION_ASSUMES_DEAD)
+			crew_leases_forget_lost(crew);
 		break;
 	case OPERATION_EDIT:
-		account->mode.retry = retry_policy_merge(operation->retry, account->mode.retry);
+		account->mode.retry = group_operation_edit_policy(operation, account->mode.retry);
 		break;
 	case OPERATION_RETRY:
 	case OPERATION_DISMISS:
@@ -159,16 +159,10 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 	return result;
 }
 
-/*
- * A command outlives the link that delivered its record. Its member has until `holders_until` to reconnect, and then reports
- * it with CARRIES. An ordered group has leases instead.
- */
+/* A command outlives the link that delivered its record. That record may be held again, or be finished by another member. */
 static bool may_have_carried_records(const struct crew *crew, msec now)
 {
-	LIST_EACH_OF (const struct subscription, worker, member_place, &crew->members)
-		if (worker->carried_links > 0)
-			return true;
-	return !crew_is_ordered(crew) && now < crew->commit.holders_until;
+	return member_roster_has_carried(&crew->roster) || now < crew->commit.unlisted_until;
 }
 
 static uint64_t count_running(const struct crew *crew, msec now)
@@ -210,6 +204,7 @@ void leader_report_results(struct producer *producer, msec now, result_sink *rep
 			crew_has_committed_edit(crew, oldest->ticket) &&
 			queue_take(&crew->commit.results, &pending, sizeof pending)) {
 			pending.result.running = u64_max(pending.result.running, count_running(crew, now));
+			pending.result.lost_members = member_roster_count_unknown(&crew->roster);
 			pending.result.is_on_hold = crew->account->is_on_hold;
 			if (pending.target < producer_first(producer)) /* only the commit protects the records */
 				pending.result.lost = producer_first(producer) - pending.target;

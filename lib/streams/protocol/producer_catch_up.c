@@ -13,8 +13,6 @@
 #include "core/base/checksum.h"
 #include "core/base/minmax.h"
 
-#define FILTERED_PER_TURN MIB /* bytes */
-
 /* Returns how many of the next `max` records fit one message, and deducts them from *allowed, the rate limit's budget. */
 static uint64_t piece_length(const struct subscription *subscription, uint64_t max, uint64_t *allowed)
 {

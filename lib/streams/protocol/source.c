@@ -79,6 +79,7 @@ static void end_subscription(struct source *source)
 	stamp_drop(&source->stamp);
 	source->about = (struct stream_about){.end = 0};
 	source->policy = (struct retry_policy){.attempts = 0};
+	source->is_on_hold = false;
 	blob_drop(source->refusal);
 	source->refusal = NULL;
 	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
@@ -604,7 +605,7 @@ static enum error take_placed(struct source *source, msec now, const struct stre
 	if (is_same && source->read->acknowledged > source->read->first)
 		outbox_send(out, source->link->id, stream_wire_taken(source->read->acknowledged));
 	source_lease_begin(source, now, out);
-	source->carried_links = 0;
+	source->carried_links = UINT64_MAX;
 	source_report_carried(source, out);
 	return OK;
 }
@@ -707,6 +708,8 @@ static bool take_description(struct source *source, const struct stream_message 
 		field_survey_merge(&source->consumer->survey, message->survey);
 	else if (message->kind == STREAM_POLICY && source->consumer->options.room > 0)
 		source->policy = message->policy;
+	else if (message->kind == STREAM_HOLD && source->consumer->options.room > 0)
+		source->is_on_hold = message->is_on_hold;
 	else
 		return false;
 	return true;
@@ -772,6 +775,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_POLICY:
 	case STREAM_FAILED:
 	case STREAM_CARRIES:
+	case STREAM_HOLD:
 	case STREAM_ABOUT:
 	case STREAM_FIELDS:
 		break;

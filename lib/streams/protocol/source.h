@@ -95,7 +95,8 @@ struct source {
 	bool end_seen;                   /* ABSENT: the stream had ended, and no restart was observed */
 	struct source_end end;
 	struct source_lease lease;
-	uint64_t carried_links;          /* as in the last CARRIES on this link */
+	uint64_t carried_links;          /* as in the last CARRIES on this link; UINT64_MAX: none was sent */
+	bool is_on_hold;                 /* as in the last HOLD on this link */
 	enum error last_loss; /* the reason of the last CONSUMER_LOST */
 	struct list absent;              /* in consumer.absent */
 };

@@ -64,6 +64,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_POLICY] = 3,
 		[STREAM_FAILED] = 7,
 		[STREAM_CARRIES] = 2,
+		[STREAM_HOLD] = 2,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -294,6 +295,11 @@ struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
 struct blob *stream_wire_exposed(uint64_t position)
 {
 	return of_numbers(STREAM_EXPOSED, (uint64_t[]){position});
+}
+
+struct blob *stream_wire_hold(bool is_on_hold)
+{
+	return of_numbers(STREAM_HOLD, (uint64_t[]){is_on_hold});
 }
 
 struct blob *stream_wire_carries(uint64_t links)
@@ -803,6 +809,8 @@ static void decode_short(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_DATE)
 		message->date = (msec)cbor_uint_up_to(in, INT64_MAX / 2);
+	else if (message->kind == STREAM_HOLD)
+		message->is_on_hold = cbor_uint_up_to(in, 1);
 	else if (message->kind == STREAM_TAKEN || message->kind == STREAM_STARTED || message->kind == STREAM_CARRIES)
 		message->sequence = cbor_uint(in);
 }
@@ -819,14 +827,13 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_ASK:
 	case STREAM_QUEUED:
 	case STREAM_CARRIES:
+	case STREAM_HOLD:
 		decode_short(in, message);
 		break;
 	case STREAM_BATCH:
 	case STREAM_COMPRESSED:
-		decode_batch(in, message);
-		break;
 	case STREAM_PICKED:
-		decode_picked(in, message);
+		(message->kind == STREAM_PICKED ? decode_picked : decode_batch)(in, message);
 		break;
 	case STREAM_JOIN:
 	case STREAM_GROW:

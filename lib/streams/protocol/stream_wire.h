@@ -54,7 +54,8 @@ enum stream_message_kind {
 	STREAM_WORK = 40,
 	STREAM_POLICY = 41,
 	STREAM_FAILED = 42,
-	STREAM_CARRIES = 43
+	STREAM_CARRIES = 43,
+	STREAM_HOLD = 44
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -166,6 +167,7 @@ struct stream_message {
 	union {
 		struct stream_work work;         /* WORK */
 		struct retry_policy policy;      /* POLICY: without unset parts */
+		bool is_on_hold;                 /* HOLD */
 		struct member_failure failed;    /* FAILED, which also has `sequence` */
 	};
 };
@@ -197,6 +199,7 @@ struct blob *stream_wire_about(const struct stream_about *about);
 struct blob *stream_wire_fields(struct field_survey survey);
 struct blob *stream_wire_mode(const struct group_mode *mode);
 struct blob *stream_wire_carries(uint64_t links); /* decoded into `sequence` */
+struct blob *stream_wire_hold(bool is_on_hold);
 struct blob *stream_wire_renew(msec time, struct bytes carried);
 struct blob *stream_wire_lease(const struct lease_grant *grant);
 struct blob *stream_wire_others(const struct id *stream, struct bytes list);

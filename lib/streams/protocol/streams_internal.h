@@ -26,6 +26,7 @@
 #include "streams/ledger/lease_table.h"
 #include "streams/ledger/ledger.h"
 #include "streams/ledger/member_credit.h"
+#include "streams/ledger/member_roster.h"
 #include "streams/records/field_survey.h"
 #include "streams/records/picking.h"
 #include "streams/protocol/stream_tally.h"
@@ -33,6 +34,8 @@
 #include "streams/records/inflight.h"
 #include "streams/protocol/roll_call.h"
 #include "streams/protocol/streams.h"
+
+#define FILTERED_PER_TURN (1u << 20) /* bytes that one reader or group scans before the loop serves others */
 
 /* ---- timers ---- */
 
@@ -277,6 +280,12 @@ struct send_permit {
 	uint64_t acknowledged_bytes;           /* and tally.bytes when it last acknowledged a record of its last message */
 };
 
+/* What a member has been sent in the last POLICY and HOLD. */
+struct group_terms {
+	struct retry_policy policy;
+	bool is_on_hold;
+};
+
 struct subscription {
 	struct send_permit permit;
 	struct producer *producer;
@@ -304,11 +313,11 @@ struct subscription {
 	uint64_t reached;                      /* the record behind the last that it was given, or where it was placed */
 	uint64_t turn;                         /* crew.turns when it was last given something */
 	bool is_busy;                          /* it gave one back, and has not asked since */
-	uint64_t carried_links;                /* from CARRIES: its earlier links whose records still run */
+	struct roster_entry *roster_entry;     /* only at a leader, if it runs commands in a group without order */
 	struct lessee *lessee;                 /* only in an ordered group */
 	struct breaker breaker;
 	enum { WORK_UNSAID, WORK_SINGLY, WORK_IN_BATCHES } work; /* from WORK; without that message, it gets no POLICY */
-	struct retry_policy policy;            /* in the last POLICY */
+	struct group_terms terms;
 	msec retry_due;                        /* of the record that it has failed last; 0: it has finished one since */
 	uint64_t awaited_probe;                /* see crew_delay_successor; 0: none was sent for it */
 	enum group_progress progress;          /* as that function has last reported it */
@@ -550,7 +559,7 @@ struct crew_commit {
 	uint64_t requests;                     /* of callers, which need a commit but do not stop delivery */
 	uint64_t next_requests, committed_requests;
 	struct queue results;                  /* of operations that wait for their commit; see leader_operations.c */
-	msec holders_until;                    /* until then, a member without a link may still process its records */
+	msec unlisted_until;                   /* members from before the end of the upgrade may return until then */
 };
 
 /* The callers that use leases instead of a link; see leader_leases.c. */
@@ -582,10 +591,13 @@ struct crew {
 	struct list dead;                      /* failed for good; the owner has not stored the dead letter yet. By ticket */
 	struct list blocked;                   /* with BLOCK_ACTIVE */
 	struct number_table lessees;           /* struct lessee, by the member's key; see consumer_group_leases.c */
-	uint64_t lessees_added;
+	struct member_roster roster;           /* in place of members among the lessees, if it has no order */
+	uint64_t lessees_added;                /* to either */
 	msec leases_checked_at;
 	msec successor_at;                     /* when the record at which a sole member has stopped is retried */
 	struct record_cursor fresh;                  /* empty, or the records from the account's cursor on */
+	size_t scanned;                        /* bytes of records that it has filtered out or parked */
+	msec scanned_at;                       /* at this time */
 	uint64_t number;                       /* producer.groups_created when it was created; 0: it is from an earlier run */
 	bool asks;                             /* the owner was asked to read */
 	uint64_t wanted;                       /* this record */
@@ -622,6 +634,12 @@ static inline size_t crew_attendance(const struct crew *crew)
 static inline bool crew_is_ordered(const struct crew *crew)
 {
 	return crew->account->mode.order != ORDER_NONE;
+}
+
+/* Whether the next record has to wait for another turn. */
+static inline bool crew_has_scanned_enough(const struct crew *crew)
+{
+	return crew->scanned >= FILTERED_PER_TURN;
 }
 
 /* Whether the journal keeps a failed record (ledger.h). A leader lists it in its checkpoint instead. */
@@ -740,12 +758,17 @@ struct group_standing crew_standing(const struct crew *crew);  /* of an ordered 
 /* Until when a new member with one slot must wait, to get the record at which its predecessor has stopped; 0: it need not. */
 msec crew_delay_successor(struct crew *crew, msec now, struct outbox *out);
 
-/* consumer_group_leases.c; a group without order has no leases. */
+/* consumer_group_leases.c; the members of a group without order have no leases. */
 void crew_leases_restore(struct crew *crew, msec now);
 void crew_leases_fini(struct crew *crew);
 void crew_leases_note_deletion(const struct crew *crew, msec now);
 void crew_leases_inherit(struct crew *crew, msec now);         /* for a new group, from a deleted one of its name */
 void crew_leases_wait_out(struct crew *crew, msec now, msec until); /* it delivers nothing before then */
+void crew_leases_wait_for_holders(struct crew *crew, msec now); /* likewise, until all leases of its callers have ended */
+void crew_leases_note_results(struct crew *crew, msec now, struct bytes leases); /* of callers; they may be among those */
+void crew_leases_store(struct crew *crew);                     /* updates account->lessees */
+void crew_leases_forget_lost(struct crew *crew);               /* see OPERATION_ASSUMES_DEAD */
+size_t crew_leases_memory(const struct crew *crew);            /* bytes */
 void crew_lease_join(struct subscription *worker, msec now);
 void crew_lease_leave(struct subscription *worker, const struct departure *how); /* before crew_take_back */
 void crew_lease_renew(struct subscription *worker, msec now, const struct stream_message *renew); /* it has a lessee */

@@ -543,7 +543,8 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 		return OK;
 	}
 	if (message->kind == STREAM_CARRIES && subscription->crew != NULL) {
-		subscription->carried_links = message->sequence;
+		if (subscription->roster_entry != NULL)
+			member_roster_report(subscription->roster_entry, message->sequence);
 		return OK;
 	}
 	if (subscription->crew != NULL && message->kind != STREAM_END_ACK)

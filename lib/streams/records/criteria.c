@@ -117,6 +117,15 @@ void criteria_free(struct criteria *criteria)
 	memory_free(criteria);
 }
 
+size_t criteria_memory(const struct criteria *criteria)
+{
+	size_t size = criteria != NULL ? sizeof *criteria + criteria->size : 0;
+
+	for (size_t i = 0; i < criteria_count(criteria); i++)
+		size += wildcard_memory(criteria->wildcard[i]);
+	return size;
+}
+
 static bool begins_with(struct bytes record, struct bytes text)
 {
 	return record.size >= text.size && (text.size == 0 || memcmp(record.data, text.data, text.size) == 0);

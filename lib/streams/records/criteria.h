@@ -48,6 +48,7 @@ void criteria_free(struct criteria *criteria);   /* NULL is fine */
 
 struct criteria *criteria_copy(const struct criteria *criteria);  /* NULL gives NULL */
 struct bytes criteria_bytes(const struct criteria *criteria);     /* encoded, borrowed; NULL gives none */
+size_t criteria_memory(const struct criteria *criteria);          /* bytes, with its compiled patterns; NULL gives 0 */
 
 /* These treat the conditions as a set, which is sorted by kind, path and value. NULL is the empty set. */
 size_t criteria_count(const struct criteria *criteria);

@@ -170,6 +170,13 @@ struct wildcard *wildcard_new(struct bytes pattern)
 	return wildcard;
 }
 
+size_t wildcard_memory(const struct wildcard *wildcard)
+{
+	if (wildcard == NULL)
+		return 0;
+	return sizeof *wildcard + wildcard->classes * (sizeof *wildcard->first + wildcard->words * sizeof *wildcard->matched);
+}
+
 void wildcard_free(struct wildcard *wildcard)
 {
 	if (!wildcard)

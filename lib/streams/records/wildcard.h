@@ -18,6 +18,7 @@ struct wildcard;
 
 struct wildcard *wildcard_new(struct bytes pattern); /* borrowed until wildcard_free; at most WILDCARD_SIZE_MAX bytes */
 void wildcard_free(struct wildcard *wildcard); /* accepts NULL */
+size_t wildcard_memory(const struct wildcard *wildcard); /* bytes; NULL gives 0 */
 bool wildcard_match(const struct wildcard *wildcard, struct bytes text); /* the time is linear in the text, for any pattern */
 bool wildcard_may_be_in(const struct wildcard *wildcard,
 	struct bytes text); /* a quick test; false: no part of the text matches */

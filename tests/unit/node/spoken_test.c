@@ -237,6 +237,7 @@ static void say_stream_accounting(void)
 		stream_wire_failed(300, &(struct member_failure){{65, true, 999, bytes_of_text("no")}, FAILED_BATCH_FIRST}),
 		read_stream);
 	say("streams", STREAM_CARRIES, stream_wire_carries(1), read_stream);
+	say("streams", STREAM_HOLD, stream_wire_hold(true), read_stream);
 	stamp_drop(&stamp);
 }
 

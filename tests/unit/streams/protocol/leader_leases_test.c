@@ -2,6 +2,7 @@
 #include "mesh.h"
 
 #include "streams/protocol/leader.h"
+#include "streams/protocol/streams_internal.h"
 
 #define TTL 5000
 #define ANSWERS_MAX 64
@@ -469,16 +470,75 @@ static void an_ordered_rewind_waits_out_its_leases_across_an_election(void **sta
 
 	order_by_key(stage);
 	append(stage, 2);
-	struct reply *dropped = claim(stage, 1);
+	struct reply *dropped = claim(stage, 1), *running = claim(stage, 1);
 
 	operate(stage, OPERATION_REWIND);
 	assert_int_equal(report(stage, STREAM_LEASE_ACK, dropped), STREAM_LEASE_LOST);
+	assert_int_equal(report(stage, STREAM_LEASE_RENEW, running), STREAM_LEASE_LOST);
 	expect_nothing(stage);
 	elect(stage);
 	run(stage, TTL - 1);
 	expect_nothing(stage);
 	run(stage, 1);
 	expect_claim(claim(stage, 2), 0, 2, 0);
+}
+
+static void an_ordered_rewind_waits_only_for_holders_without_a_result(void **state)
+{
+	struct stage *stage = *state;
+
+	order_by_key(stage);
+	append(stage, 2);
+	struct reply *first = claim(stage, 1), *second = claim(stage, 1);
+
+	operate(stage, OPERATION_REWIND);
+	assert_int_equal(report(stage, STREAM_LEASE_RELEASE, second), STREAM_LEASE_LOST);
+	expect_nothing(stage);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, first), STREAM_LEASE_LOST);
+	assert_int_equal(count_running(stage), 0);
+	elect(stage);
+	expect_claim(claim(stage, 2), 0, 2, 0);
+}
+
+static void a_lost_member_counts_as_running_until_an_operator_assumes_it_dead(void **state)
+{
+	struct stage *stage = *state;
+
+	checkpoint_encode(&(struct group_checkpoint){.epoch = 5, .lessees = bytes_of_text("a member")}, &stage->committed);
+	stage->version = 1;
+	for (int term = 0; term < 2; term++) {
+		elect(stage);
+		append(stage, 1);
+		assert_int_equal(report(stage, STREAM_LEASE_ACK, claim(stage, 1)), STREAM_LEASE_APPLIED);
+		run(stage, RETRY_DELAY_MAX);
+		assert_int_equal(count_running(stage), 1);
+	}
+	assert_true(leader_operate(stage->producer, stage->now, 1,
+		&(struct group_operation){OPERATION_PAUSE, group, .flags = OPERATION_ASSUMES_DEAD}, &stage->out));
+	run(stage, 0);
+	elect(stage);
+	assert_int_equal(count_running(stage), 0);
+}
+
+static void a_filtered_group_scans_a_bounded_amount_in_each_turn(void **state)
+{
+	struct stage *stage = *state;
+	struct buffer filter = {0};
+
+	stage->record_size = FILTERED_PER_TURN / 4;
+	leader_set_cache(stage->producer, 8 * FILTERED_PER_TURN);
+	append(stage, 10);
+	assert_int_equal(criteria_encode(&(struct criterion){CRITERION_PREFIX, .value = bytes_of_text("x")}, 1, &filter), OK);
+	stage->claim.criteria = buffer_bytes(&filter);
+	struct reply *reply = claim(stage, 1);
+
+	for (uint64_t cursor = 4; cursor < 10; cursor += 4) {
+		assert_int_equal(crew_find(stage->producer, &group)->account->cursor, cursor);
+		assert_false(reply->has_arrived);
+		run(stage, 1);
+	}
+	assert_true(reply->has_arrived && reply->answer.verdict == STREAM_LEASE_ANSWERED && reply->answer.count == 0);
+	buffer_fini(&filter);
 }
 
 static void a_lease_that_a_rewind_drops_counts_as_running_but_delays_no_claim(void **state)
@@ -645,6 +705,9 @@ int main(void)
 		TEST(an_election_restarts_a_lease_which_holds_only_its_key),
 		TEST(leases_end_before_a_new_leader_has_read_their_records),
 		TEST(an_ordered_rewind_waits_out_its_leases_across_an_election),
+		TEST(an_ordered_rewind_waits_only_for_holders_without_a_result),
+		TEST(a_lost_member_counts_as_running_until_an_operator_assumes_it_dead),
+		TEST(a_filtered_group_scans_a_bounded_amount_in_each_turn),
 		TEST(a_lease_that_a_rewind_drops_counts_as_running_but_delays_no_claim),
 		TEST(a_new_leader_waits_for_members_that_may_have_got_records_since_the_checkpoint),
 		TEST(a_rewind_reports_the_records_that_are_deleted_before_its_commit),

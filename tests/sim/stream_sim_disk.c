@@ -227,8 +227,9 @@ static void patch(void *self, struct bytes page)
 		write_batch(host, batch);
 }
 
-static void start_read(void *self, uint64_t offset, size_t size)
+static void start_read(void *self, uint64_t offset, size_t size, bool wants_plain)
 {
+	(void)wants_plain;
 	ASSERT(size > 0 && offset < journal_of(self)->status.synced);
 	*(uint64_t *)queue_put(&journal_of(self)->requests, sizeof offset) = offset;
 }

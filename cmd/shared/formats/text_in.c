@@ -191,7 +191,7 @@ static bool is_one_of(uint8_t byte, const char *set)
 
 static bool is_blank(uint8_t byte)
 {
-	return is_one_of(byte, " \t\r\n");
+	return byte <= ' ' && is_one_of(byte, " \t\r\n");
 }
 
 /* Moves on by `size` bytes and counts their lines. */

@@ -108,7 +108,7 @@ void journal_edit_patch(struct journal *journal, struct queue *batches)
 	*batches = (struct queue){0};
 }
 
-void journal_edit_read(struct journal *journal, uint64_t sequence, size_t size)
+void journal_edit_read(struct journal *journal, uint64_t sequence, size_t size, bool wants_plain)
 {
-	journal_read_request(journal, (struct journal_request){.sequence = sequence, .size = size});
+	journal_read_request(journal, (struct journal_request){.sequence = sequence, .size = size, .wants_plain = wants_plain});
 }

@@ -17,7 +17,7 @@ void journal_edit_trim(struct journal *journal, uint64_t first, struct journal_r
  * order of the reads, and changes nothing on a full disk. batches: struct journal_batch, consecutive and synced; taken.
  */
 void journal_edit_patch(struct journal *journal, struct queue *batches);
-/* Like journal_read, with this size in place of JOURNAL_PART_MAX. */
-void journal_edit_read(struct journal *journal, uint64_t sequence, size_t size);
+/* Like journal_read, with this size in place of JOURNAL_PART_MAX. wants_plain: decompresses the batches, if all are valid. */
+void journal_edit_read(struct journal *journal, uint64_t sequence, size_t size, bool wants_plain);
 
 #endif

@@ -63,6 +63,7 @@ struct journal_request {
 	uint64_t sequence;
 	struct queue patch; /* struct journal_batch; empty: it is a read */
 	size_t size; /* of a read, in place of JOURNAL_PART_MAX */
+	bool wants_plain; /* see journal_edit_read */
 };
 
 struct journal_patch {
@@ -78,6 +79,7 @@ struct journal_reading {
 	uint64_t end;      /* offset after the segment's last record */
 	uint64_t sequence; /* the requested offset */
 	size_t size;
+	bool wants_plain;
 	struct journal_cursor cursor;
 	struct journal_patch patch;
 

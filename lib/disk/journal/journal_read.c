@@ -144,6 +144,52 @@ static void read_segment(struct journal_reading *reading)
 	reading->error = journal_read_is_damage(error) ? 0 : error;
 }
 
+/* Returns the plain form of all batches, or NULL if one of them is invalid. */
+static struct blob *plain_records(const struct journal_part *part, size_t plain_size)
+{
+	const struct journal_bounds *batch = part->batches.item;
+	struct blob *plain = blob_new(JOURNAL_HEADROOM, plain_size);
+	struct bytes records = {blob_bytes(part->records).data, 0};
+
+	for (size_t i = 0; i < part->batches.count; i++) {
+		records = bytes_of(records.data + records.size, batch[i].size);
+		if (!compression_is_used(records)) {
+			memcpy(plain->data + plain->end, records.data, records.size);
+		} else if (!compression_decode(records, batch[i].count, plain->data + plain->end)) {
+			blob_drop(plain);
+			return NULL;
+		}
+		plain->end += compression_plain_size(records);
+	}
+	return plain;
+}
+
+/* Leaves a part with an invalid batch unchanged, so that its reader finds and reports that batch. */
+static void decompress(struct journal_part *part)
+{
+	struct journal_bounds *batch = part->batches.item;
+	struct bytes records = {blob_bytes(part->records).data, 0};
+	size_t plain_size = 0;
+
+	for (size_t i = 0; i < part->batches.count; i++) {
+		records = bytes_of(records.data + records.size, batch[i].size);
+		if (compression_is_used(records) && !compression_has_valid_sizes(records, batch[i].count))
+			return;
+		plain_size += compression_plain_size(records);
+	}
+	struct blob *plain = plain_size > blob_size(part->records) ? plain_records(part, plain_size) : NULL;
+
+	if (!plain)
+		return;
+	records = bytes_of(blob_bytes(part->records).data, 0);
+	for (size_t i = 0; i < part->batches.count; i++) {
+		records = bytes_of(records.data + records.size, batch[i].size);
+		batch[i].size = (uint32_t)compression_plain_size(records);
+	}
+	blob_drop(part->records);
+	part->records = plain;
+}
+
 static bool is_in_segment(const struct journal_reading *reading)
 {
 	return reading->sequence >= reading->segment.first && reading->sequence < reading->end;
@@ -160,6 +206,8 @@ static void in_thread(void *self)
 			journal_patch_run(reading);
 		else if (is_in_segment(reading))
 			read_segment(reading);
+		if (reading->wants_plain && reading->part.records)
+			decompress(&reading->part);
 	}
 	uv_sem_post(&journal->reader.done);
 }
@@ -286,6 +334,7 @@ void journal_read_start(struct journal *journal)
 
 		reading.patch.batches = request.patch;
 		reading.size = request.size;
+		reading.wants_plain = request.wants_plain;
 		*(struct journal_reading *)queue_put(&journal->readings, sizeof reading) = reading;
 		weight += weight_of(&request);
 		next = queue_first(&journal->requests, sizeof request);

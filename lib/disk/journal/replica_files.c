@@ -142,7 +142,7 @@ bool replica_files_run(struct replica_files *files, struct replica_step *step)
 		append(files, &step->batch);
 		break;
 	case STEP_READ:
-		journal_edit_read(files->journal, step->number, step->size);
+		journal_edit_read(files->journal, step->number, step->size, step->wants_plain);
 		break;
 	case STEP_SET_END:
 		if (files->error == 0)

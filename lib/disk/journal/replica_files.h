@@ -40,6 +40,7 @@ struct replica_step {
 	enum replica_step_kind kind;
 	uint64_t number; /* the owner, an offset, or the size of the reserve */
 	size_t size; /* of a read, in bytes */
+	bool wants_plain; /* of a read */
 	struct journal_batch batch; /* of an append; owned */
 	struct queue patch; /* struct journal_batch; owned */
 };

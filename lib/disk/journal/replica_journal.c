@@ -219,9 +219,9 @@ static void patch(void *self, struct bytes page)
 	request(self, step);
 }
 
-static void start_read(void *self, uint64_t offset, size_t size)
+static void start_read(void *self, uint64_t offset, size_t size, bool wants_plain)
 {
-	request(self, (struct replica_step){STEP_READ, .number = offset, .size = size});
+	request(self, (struct replica_step){STEP_READ, .number = offset, .size = size, .wants_plain = wants_plain});
 }
 
 static struct blob *page_of(const struct journal_part *part)

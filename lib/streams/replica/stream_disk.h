@@ -41,7 +41,8 @@ struct stream_disk_ops {
 	/* Replaces records that one read has found unreadable. It may fail; later reads show the result. page: borrowed. */
 	void (*patch)(void *self, struct bytes page);
 
-	void (*read)(void *self, uint64_t offset, size_t size); /* offset: below `synced`. size: about the most bytes to read */
+	/* offset: below `synced`. size: about the most bytes to read. wants_plain: it may decompress them, outside the loop. */
+	void (*read)(void *self, uint64_t offset, size_t size, bool wants_plain);
 	bool (*next_read)(void *self, struct stream_disk_read *out); /* in the order of the requests */
 	bool (*next_damage)(void *self, struct range *out); /* found when the journal was opened; includes all torn writes */
 	/* Returns the first record from `first` on that is within the limit, an earlier one, or STREAM_OFFSET_UNKNOWN. */

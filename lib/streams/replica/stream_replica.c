@@ -498,9 +498,11 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 	struct buffer answer = {0};
 
 	if (query->kind == STREAM_QUERY_RECORDS && stream_fetch_has_room(replica)) {
+		bool wants_plain = !id_equal(&query->id, &STREAM_QUERY_AS_STORED);
+
 		stream_fetch_start(replica,
-			&(struct record_fetch){.done = id_equal(&query->id, &STREAM_QUERY_AS_STORED) ? finish_query
-												     : finish_plain_query,
+			&(struct record_fetch){.done = wants_plain ? finish_plain_query : finish_query,
+				.wants_plain = wants_plain,
 				.offset = query->number,
 				.limit = stream_query_page_limit(query),
 				.ticket = ticket});
@@ -631,7 +633,10 @@ void stream_replica_read(struct stream_replica *replica, uint64_t offset)
 void stream_replica_search(struct stream_replica *replica, uint64_t offset)
 {
 	stream_fetch_start_now(replica,
-		&(struct record_fetch){.done = finish_read, .offset = offset, .limit.size = STREAM_SEARCH_PAGE});
+		&(struct record_fetch){.done = finish_read,
+			.offset = offset,
+			.limit.size = STREAM_SEARCH_PAGE,
+			.wants_plain = true});
 }
 
 struct backlog_size stream_replica_measure(const struct stream_replica *replica, msec now, uint64_t offset)

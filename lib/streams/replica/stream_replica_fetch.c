@@ -118,7 +118,7 @@ static void look_here(struct stream_replica *replica, struct record_fetch *fetch
 			return;
 		fetch->phase = FETCH_IS_READING;
 		*(struct record_fetch **)queue_put(&replica->reading, sizeof(struct record_fetch *)) = fetch;
-		replica->options.disk->read(replica->options.disk_self, fetch->offset, fetch->size);
+		replica->options.disk->read(replica->options.disk_self, fetch->offset, fetch->size, fetch->wants_plain);
 		return;
 	}
 	const struct unsynced_batch *later = stream_replica_backlog_at(replica, fetch->offset);

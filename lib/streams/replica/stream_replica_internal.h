@@ -44,6 +44,7 @@ struct record_fetch {
 	uint64_t offset;
 	size_t size; /* the most plain bytes to return; raised to 1 MiB, or to COPY_PACE_PAGE if is_paced */
 	struct page_limit limit; /* for a reader that needs less; its size replaces `size`, up to 1 MiB */
+	bool wants_plain; /* its reader decompresses the page; the disk may do that instead */
 	bool is_paced;
 	bool is_local; /* no other replica is asked */
 	bool is_in_tail; /* it reads the hidden tail of the journal */

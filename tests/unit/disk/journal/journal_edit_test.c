@@ -5,6 +5,7 @@
 #include "disk/journal/journal_edit.h"
 #include "disk/journal/journal_extract.h"
 #include "disk/journal/journal_walk.h"
+#include "streams/records/compression.h"
 
 #define COUNT 5 /* records in a batch */
 #define BATCHES_MAX 256
@@ -165,7 +166,7 @@ static size_t cost_of_read(struct journal_scene *scene, uint64_t sequence)
 	size_t before = bytes_read;
 	struct journal_part part;
 
-	journal_edit_read(scene->journal, sequence, 1);
+	journal_edit_read(scene->journal, sequence, 1, false);
 	while (!journal_next_part(scene->journal, &part))
 		uv_run(&scene->loop, UV_RUN_ONCE);
 	assert_non_null(part.records);
@@ -192,13 +193,53 @@ static void random_reads_soon_stop_scanning_the_segment(void **state)
 	}
 }
 
+static void put_bytes(struct journal_scene *scene, struct bytes records, uint64_t count)
+{
+	struct blob *batch = blob_new(JOURNAL_HEADROOM, records.size);
+
+	memcpy(batch->data + batch->end, records.data, records.size);
+	batch->end += records.size;
+	journal_append(scene->journal, batch, count, 1, &(struct stamp){.produced = 1});
+	sync_all(scene);
+}
+
+static void expect_batch_sizes(struct journal_scene *scene, size_t batches, size_t second)
+{
+	struct journal_part part;
+
+	journal_edit_read(scene->journal, 0, JOURNAL_PART_MAX, true);
+	while (!journal_next_part(scene->journal, &part))
+		uv_run(&scene->loop, UV_RUN_ONCE);
+	assert_int_equal(part.batches.count, batches);
+	assert_int_equal(((const struct journal_bounds *)part.batches.item)[1].size, second);
+	journal_part_fini(&part);
+}
+
+static void the_thread_decompresses_a_part_unless_a_batch_is_invalid(void **state)
+{
+	struct journal_scene *scene = *state;
+	struct buffer compressed = {0};
+	uint8_t plain[1000];
+
+	memset(plain, 0x41, sizeof plain); /* records of one byte */
+	assert_true(compression_encode(bytes_of(plain, sizeof plain), sizeof plain / 2, &compressed));
+	scene_open_with(scene, KEEP_ALL);
+	put_bytes(scene, bytes_of(plain, 2), 1);
+	put_bytes(scene, buffer_bytes(&compressed), sizeof plain / 2);
+	expect_batch_sizes(scene, 2, sizeof plain);
+	put_bytes(scene, buffer_bytes(&compressed), sizeof plain / 2 - 1);
+	expect_batch_sizes(scene, 3, compressed.size);
+	buffer_fini(&compressed);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {SCENE_TEST(a_patch_keeps_the_intact_batches_around_other_damage),
 		SCENE_TEST(a_large_hole_is_filled_with_several_segments),
 		SCENE_TEST(records_after_a_new_end_do_not_return_without_the_offsets_file),
 		SCENE_TEST(an_extract_has_the_intact_batches_from_an_offset_on_or_nothing),
-		SCENE_TEST(random_reads_soon_stop_scanning_the_segment), SCENE_TEST(random_edits_match_a_model)};
+		SCENE_TEST(random_reads_soon_stop_scanning_the_segment),
+		SCENE_TEST(the_thread_decompresses_a_part_unless_a_batch_is_invalid), SCENE_TEST(random_edits_match_a_model)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,7 +47,7 @@ static msec read_time(struct journal_scene *scene, struct replica_journal *files
 	struct stream_disk_read answer;
 	struct stream_batch batch = {0};
 
-	ops->read(files, offset, 1);
+	ops->read(files, offset, 1, false);
 	while (!ops->next_read(files, &answer))
 		uv_run(&scene->loop, UV_RUN_ONCE);
 	struct bytes page = answer.page ? blob_bytes(answer.page) : bytes_of(NULL, 0);

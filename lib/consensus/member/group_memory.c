@@ -211,6 +211,8 @@ bool group_memory_delays(const struct group *group, size_t size)
 {
 	if (size <= GROUP_UNPACED_MAX || !group->replica.state.ops->growth)
 		return false;
+	if (group->forwarding.sent_size > group_memory_disk_log_max(group) / 2)
+		return true; /* a client's window alone can exceed a small disk */
 	for (size_t i = 0; i < GROUP_IMAGES_MAX; i++) {
 		const struct frozen_image *image = &group->image[i];
 

@@ -342,7 +342,10 @@ static bool has_log_grown(const struct group *group)
 	uint64_t share = kept_size(group) / LOG_SHARE + u64_min(state_growth(group), kept_size(group) / GROWTH_SHARE);
 	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
 
-	if (log_growth(group) > u64_min(group_memory_disk_log_max(group) / 2, group_release_log_max(group)))
+	if (log_growth(group) > group_release_log_max(group))
+		return true;
+	/* Admission charges the growth in memory, until a snapshot shows what it takes on disk. */
+	if (u64_max(log_growth(group), state_growth(group)) > group_memory_disk_log_max(group) / 2)
 		return true;
 	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && (!is_scaled || log_growth(group) >= share);
 }

@@ -1,7 +1,7 @@
 /*
  * disk_budget.h - how much data a store may hold, so that its disk always has room to delete that data again.
  *
- * Deleting appends to the log, and only a snapshot frees the log. The space of a store therefore has three equal parts:
+ * Deleting appends to the log, and only a snapshot frees the log. Beyond a margin, a store's space has three equal parts:
  *
  *      | the stored snapshot | the next snapshot | the log, and the gaps in the file |
  *

@@ -25,8 +25,18 @@ never_stalled() { ! grep 'is full' ./*.err; }
 	never_stalled
 }
 
+@test "replacing every value again and again does not fill a small disk" {
+	small_disk 16m
+	replicas map m a -- --data d
+	seq -f $'%g\t' 4000 | paste -d '' - <(lines '') >entries
+	is_refused mosaik-map load m <entries
+	head -n "$(mosaik-map len m)" entries >stored
+	for _ in {1..10}; do cat stored; done | mosaik-map load m -W "$(scaled 60)"
+	never_stalled
+}
+
 @test "two stores that fill one disk accept replacements and deletions, and status names the cause" {
-	small_disk 32m
+	small_disk 48m
 	printf 'serve %s --expect 1 --lan\n' 'map m' 'vec v' >conf
 	ready mosaik-bootstrap -b 127.0.0.1:0 --data d --config conf --name small >/dev/null 2>daemon.err
 	mosaik-vec len v -w "$(scaled 20)"
@@ -35,7 +45,7 @@ never_stalled() { ! grep 'is full' ./*.err; }
 	is_refused mosaik-vec load v < <(lines '')
 	is_refused mosaik-map load m <entries
 	eventually eval "mosaik-status | grep \"small.*needs about .* of the disk space\""
-	for _ in {1..12}; do head -n 300 entries | mosaik-map load m -W "$(scaled 60)"; done
+	head -n 300 entries | mosaik-map load m -W "$(scaled 60)"
 	mosaik-map del m 1
 	mosaik-vec clear v
 	mosaik-map clear m

@@ -11,44 +11,44 @@
 #include "cmd/mosaik-collections/collection_command.h"
 
 static const char *const map_examples[] = {
-	"mosaik-map serve users -T str:u64 --data ./users &",
-	"mosaik-map put users alice 17 -w 10s",
+	"mosaik-map create users -T str:u64",
+	"mosaik-map put users alice 17",
 	"mosaik-map get users alice",
 	NULL,
 };
 
 static const char *const set_examples[] = {
-	"mosaik-set serve online -T str --data ./online &",
-	"mosaik-set add online alice bob -w 10s",
+	"mosaik-set create online -T str",
+	"mosaik-set add online alice bob",
 	"mosaik-set has online alice && echo yes",
 	NULL,
 };
 
 static const char *const vec_examples[] = {
-	"mosaik-vec serve log -T json --data ./log &",
-	"mosaik-vec push log '{\"event\":\"start\"}' -w 10s",
+	"mosaik-vec create log -T json",
+	"mosaik-vec push log '{\"event\":\"start\"}'",
 	"mosaik-vec ls log",
 	NULL,
 };
 
 static const char *const cell_examples[] = {
-	"mosaik-cell serve config -T json --data ./config &",
-	"mosaik-cell set config - -w 10s <config.json",
+	"mosaik-cell create config -T json",
+	"mosaik-cell set config - <config.json",
 	"mosaik-cell get config",
 	NULL,
 };
 
 static const char *const once_examples[] = {
-	"mosaik-once serve chief -T str --data ./chief &",
-	"mosaik-once set chief \"$HOSTNAME\" -w 10s && echo elected",
+	"mosaik-once create chief -T str",
+	"mosaik-once set chief \"$HOSTNAME\" && echo elected",
 	"mosaik-once get chief",
 	NULL,
 };
 
 static const char *const pqueue_examples[] = {
-	"mosaik-pqueue serve jobs -T u64:str:json --data ./jobs &",
-	"mosaik-pqueue push jobs 5 backup '{\"host\":\"a\"}' -w 10s",
-	"mosaik-pqueue take jobs --max",
+	"mosaik-pqueue create jobs -T u64:str:json",
+	"mosaik-pqueue push jobs 5 backup '{\"host\":\"a\"}'",
+	"mosaik-pqueue work jobs -- ./run-job",
 	NULL,
 };
 

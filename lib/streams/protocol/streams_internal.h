@@ -281,7 +281,7 @@ struct send_permit {
 };
 
 /* What a member has been sent in the last POLICY and HOLD. */
-struct group_terms {
+struct member_terms {
 	struct retry_policy policy;
 	bool is_on_hold;
 };
@@ -317,7 +317,7 @@ struct subscription {
 	struct lessee *lessee;                 /* only in an ordered group */
 	struct breaker breaker;
 	enum { WORK_UNSAID, WORK_SINGLY, WORK_IN_BATCHES } work; /* from WORK; without that message, it gets no POLICY */
-	struct group_terms terms;
+	struct member_terms terms;
 	msec retry_due;                        /* of the record that it has failed last; 0: it has finished one since */
 	uint64_t awaited_probe;                /* see crew_delay_successor; 0: none was sent for it */
 	enum group_progress progress;          /* as that function has last reported it */

@@ -6,7 +6,7 @@
 #include "core/base/memory.h"
 #include "core/base/text.h"
 
-#define SPACES " \t\r"
+#define SPACES " \t"
 
 /* Returns an empty word at the end of the line, or at a comment. */
 static struct bytes take_word(struct bytes *line)
@@ -65,11 +65,21 @@ static bool add_line(struct token_list *list, struct bytes line, struct token_fa
 	return true;
 }
 
+/* A line ends with LF, CR LF or CR. */
+static struct bytes take_line(struct bytes *text)
+{
+	struct bytes before = *text, line = text_take(text, "\r\n");
+
+	if (line.size < before.size && before.data[line.size] == '\r')
+		text_skip(text, "\n");
+	return line;
+}
+
 bool token_list_parse(struct bytes text, struct token_list *out, struct token_fault *fault)
 {
 	*out = (struct token_list){.count = 0};
 	for (fault->line = 1; text.size > 0; fault->line++)
-		if (!add_line(out, text_take(&text, "\n"), fault))
+		if (!add_line(out, take_line(&text), fault))
 			return false;
 	*fault = (struct token_fault){.text = "it has no token; a line that starts with # is a comment"};
 	return out->count > 0;

@@ -19,7 +19,7 @@ static void a_token_has_the_permissions_of_its_line(void **state)
 	struct token_list list;
 
 	(void)state;
-	assert_true(token_list_parse(bytes_of_text("# tokens\r\n\r\n " ONE " # read:map/conf\r\n" TWO
+	assert_true(token_list_parse(bytes_of_text("# tokens\r\n\r\n " ONE " # read:map/conf\r" TWO
 						   "\twrite:stream/hooks  read:map/*\r\n" THREE " metrics"),
 		&list, &fault));
 	const struct token_grant *one = token_list_find(&list, bytes_of_text(ONE));

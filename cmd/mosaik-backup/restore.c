@@ -412,8 +412,6 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 	if (settings->into && (*settings->into == '\0' || strlen(settings->into) > BACKUP_NAME_MAX))
 		usage_error("--into needs a name of 1 to %d bytes", BACKUP_NAME_MAX);
 	options_require_network(&settings->common);
-	if ((settings->id && *settings->id == '\0') || (settings->saved_id && *settings->saved_id == '\0'))
-		usage_error("--id and --saved-id need at least one digit");
 	for (size_t i = 0; i < settings->keys.count; i++)
 		keys[i] = store_key_fingerprint(settings, settings->keys.text[i]);
 	backup_input_open(path, &input);

@@ -91,7 +91,7 @@ bool options_has_word(const char *words, const char *word)
 {
 	size_t size = strlen(word);
 
-	for (const char *at = words; (at = strstr(at, word)) != NULL; at += size)
+	for (const char *at = words; size > 0 && (at = strstr(at, word)) != NULL; at += size)
 		if ((at == words || at[-1] == ' ') && (at[size] == ' ' || at[size] == '\0'))
 			return true;
 	return false;
@@ -454,6 +454,9 @@ static int parse_line(struct parse *parse, int argc, char **argv)
 		if (at < argc && strncmp(argv[at], "--", 2) == 0 && argv[at][2] != '\0')
 			refuse_unknown_long(parse, argv[at]);
 		code = getopt_long(argc, argv, parse->letters, parse->longs, NULL);
+		/* Without its command, `take` or a consumer would finish the job unprocessed. */
+		if (code == -1 && at == argc - 1 && strcmp(argv[at], "--") == 0)
+			usage_error("nothing follows '--'; add the command or operand, or omit it");
 		if (code == -1)
 			break;
 		if (code == 1)

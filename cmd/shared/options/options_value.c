@@ -238,6 +238,8 @@ void options_assign(const struct option_row *row, void *settings, const char *so
 	ASSERT(!option_is_flag(row));
 	switch (row->kind) {
 	case OPTION_TEXT:
+		/* An empty selector would match everything. */
+		error = *text == '\0' && options_has_word("ID PEER STREAM", row->value) ? ERROR_BAD_TEXT : OK;
 		*(const char **)field(row, settings) = text;
 		break;
 	case OPTION_TEXTS:

@@ -142,6 +142,16 @@ round_trips() {
 	[[ $output = *'contains a NUL'* ]]
 }
 
+@test "an empty variable in place of a command or an id changes nothing" {
+	replicas pqueue q a
+	mosaik-pqueue add q 1 job
+	run -64 mosaik-pqueue take q --
+	run -64 mosaik-consume --as g s --
+	run -64 mosaik-pqueue clear q --id ''
+	run -127 mosaik-pqueue work q -- ''
+	[ "$(mosaik-pqueue dump q | wc -l)" = 1 ]
+}
+
 @test "del - refuses the entries of a listing or a dump, and takes such keys with -0" {
 	replicas map m a
 	mosaik-map put m a 1

@@ -126,6 +126,10 @@ static const char *correct_one(struct criterion *criterion)
 	criterion->path = text_trim(path, TEXT_SPACE);
 	if (criterion->path.size < path.size)
 		return "spaces around the field";
+	if (is_quoted(path)) {
+		criterion->path = unquoted(path);
+		return "quotes around the field";
+	}
 	if (text_skip(&criterion->path, ".") || text_skip(&criterion->path, "$."))
 		return "a dot before the field";
 	if (text_skip(&criterion->value, "="))

@@ -128,7 +128,7 @@ static enum feed_status read_value(struct job_adder *adder)
 		if (status != FEED_RECORD)
 			return status;
 		adder->line++;
-		if (entry_line_check(&adder->shape, LINE_OF_ENTRY, record) == LINE_HAS_NUL) {
+		if (entry_line_check(&adder->shape, LINE_OF_DECLARED_ENTRY, record) == LINE_HAS_NUL) {
 			report("entry", NULL, "line %" PRIu64 " has a NUL byte; if NUL ends each value, add -0", adder->line);
 			return FEED_BAD;
 		}

@@ -406,7 +406,7 @@ static enum form choose(struct collection_input *input, struct bytes line, struc
 	if (!begins && text_feed_is_table(input->text))
 		return choose_table(input, line);
 	if (line.data[0] == '{') {
-		if (input->has_keys)
+		if (input->has_keys || (!is_alone(input) && entry_line_has_json_column(line)))
 			return FORM_COLUMNS;
 		/* A first column of type json may begin like an entry, but then it has other members. */
 		return is_json && !(begins && !is_whole) && values_read_entry(&input->shape, line, part, problem) != OK
@@ -525,15 +525,19 @@ static bool has_only_texts(const struct collection_input *input)
 static bool check_line(const struct collection_input *input, struct bytes line)
 {
 	struct collection_shape store = input->shape;
+	enum line_content entry = input->format.kind == INPUT_DETECT ? LINE_OF_ENTRY : LINE_OF_DECLARED_ENTRY;
 
 	store.kind = input->kind;
-	enum line_flaw flaw = entry_line_check(&store, input->has_keys ? LINE_OF_KEY : LINE_OF_ENTRY, line);
+	enum line_flaw flaw = entry_line_check(&store, input->has_keys ? LINE_OF_KEY : entry, line);
 
 	if (flaw == LINE_HAS_NUL)
 		(void)refuse_with_advice(input, "it has a NUL byte",
 			input->has_keys ? "if NUL ends each key, add -0"
 					: "load reads the output of dump, but not that of -0; UTF-16 needs a byte-order mark");
-	if (flaw == LINE_IS_ENTRY)
+	if (flaw == LINE_IS_ENTRY && !input->has_keys)
+		(void)refuse_with_advice(input, "it is a line of dump, but the input is not read as one",
+			"load it separately and without --header, or use --format ls");
+	if (flaw == LINE_IS_ENTRY && input->has_keys)
 		(void)refuse_with_advice(input, "it has the form of a whole entry",
 			"list only the keys, with 'ls -o key' and no -j; for a key of this form, use -0 in both commands");
 	return flaw == LINE_IS_CLEAR;

@@ -156,6 +156,7 @@ static const char *why_unlisted(const struct verb_call *call, unsigned mask, con
 	static const char *const reasons[] = {
 		[LINE_HAS_NUL] = "an entry contains a NUL, so the list is incomplete; print it with -j",
 		[LINE_HAS_BREAK] = "an entry contains a line break, so the list is incomplete; print it with -0 or -j",
+		[LINE_HAS_MARK] = "an entry starts with a byte-order mark, so the list is incomplete; print it with -0 or -j",
 		[LINE_IS_ENTRY] = "an entry looks like a line of dump, so the list is incomplete; print it with -0 or -j"};
 	struct columns columns = shown_columns(call, mask);
 	enum verb_form form = call->options->form;

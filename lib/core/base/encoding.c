@@ -44,6 +44,11 @@ static const struct encoding_mark *find_mark(struct bytes head, bool is_whole)
 	}
 }
 
+bool encoding_has_mark(struct bytes file)
+{
+	return file.size > 0 && find_mark(file, true)->size > 0;
+}
+
 /* Returns the number of bytes at the end of the input that begin a character. */
 static size_t convert(struct encoding_reader *reader, struct bytes input, struct buffer *out)
 {

@@ -32,7 +32,8 @@ enum error encoding_reader_put(struct encoding_reader *reader, struct bytes inpu
 bool encoding_reader_has_mark(const struct encoding_reader *reader);
 void encoding_reader_fini(struct encoding_reader *reader);
 
-/* The same for a whole file. problem: NULL, or receives the static reason for an error. */
+bool encoding_has_mark(struct bytes file);
+/* As encoding_reader_put, for a whole file. problem: NULL, or receives the static reason for an error. */
 MUST_CHECK enum error encoding_decode(struct bytes file, struct buffer *out, const char **problem);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "core/base/encoding.h"
 #include "core/base/text.h"
 #include "stores/entries/entry_members.h"
 #include "stores/values/document.h"
@@ -48,27 +49,50 @@ static bool is_entry(const struct collection_shape *store, struct bytes line)
 	return has_form;
 }
 
-enum line_flaw entry_line_check(const struct collection_shape *store, enum line_content content, struct bytes line)
+/* The search spares most texts the parser. */
+static bool mentions_state(struct bytes text)
 {
-	if (text_has(line, '\0'))
-		return LINE_HAS_NUL;
-	return content == LINE_OF_KEY && is_entry(store, line) ? LINE_IS_ENTRY : LINE_IS_CLEAR;
+	return (text_starts_with(text, "{") || text_starts_with(text, "[")) &&
+		memmem(text.data, text.size, STATE_NAME, strlen(STATE_NAME));
 }
 
-/* `dump` marks its lines with the state, wherever an entry has only one part. The search spares most texts the parser. */
+/* `dump` marks its lines with the state, wherever an entry has only one part. Text that is no JSON may start with such a line. */
 static bool is_marked(struct bytes text)
 {
 	struct buffer stored = {0};
 
-	if ((!text_starts_with(text, "{") && !text_starts_with(text, "[")) ||
-		!memmem(text.data, text.size, STATE_NAME, strlen(STATE_NAME)))
+	if (!mentions_state(text))
 		return false;
 	const struct entry_members members = members_of(text, &stored);
-	bool has_mark = text_starts_with(members.value[MEMBER_STATE], "{") && !members.foreign.data &&
-		(entry_members_have(&members, PART_KEY) || entry_members_have(&members, PART_VALUE));
+	bool has_mark = stored.size == 0 ||
+		(text_starts_with(members.value[MEMBER_STATE], "{") && !members.foreign.data &&
+			(entry_members_have(&members, PART_KEY) || entry_members_have(&members, PART_VALUE)));
 
 	buffer_fini(&stored);
 	return has_mark;
+}
+
+enum line_flaw entry_line_check(const struct collection_shape *store, enum line_content content, struct bytes line)
+{
+	bool is_alone = collection_has(store->kind, PART_KEY) != collection_has(store->kind, PART_VALUE);
+
+	if (text_has(line, '\0'))
+		return LINE_HAS_NUL;
+	if (content == LINE_OF_KEY && is_entry(store, line))
+		return LINE_IS_ENTRY;
+	bool may_be_dump = content == LINE_OF_KEY || (content == LINE_OF_ENTRY && is_alone);
+
+	return may_be_dump && text_starts_with(line, "{") && is_marked(line) ? LINE_IS_ENTRY : LINE_IS_CLEAR;
+}
+
+bool entry_line_has_json_column(struct bytes line)
+{
+	struct document_fault fault;
+	struct buffer stored = {0};
+	bool has_column = text_has(line, '\t') && document_read_envelope(text_take(&line, "\t"), &stored, &fault);
+
+	buffer_fini(&stored);
+	return has_column;
 }
 
 bool entry_line_is_ambiguous(enum type type, struct bytes json, bool is_whole_line)
@@ -82,6 +106,8 @@ enum line_flaw entry_line_check_listed(enum type type, struct bytes stored, char
 		return is_text(type) && text_has(stored, '\0') ? LINE_HAS_NUL : LINE_IS_CLEAR;
 	if (is_text(type) && (text_has(stored, '\n') || text_ends_with(stored, "\r")))
 		return LINE_HAS_BREAK;
+	if (is_text(type) && encoding_has_mark(stored))
+		return LINE_HAS_MARK;
 	bool may_be_dump = is_text(type) || (type == TYPE_JSON && text_starts_with(stored, "{"));
 
 	return may_be_dump && is_marked(stored) ? LINE_IS_ENTRY : LINE_IS_CLEAR;

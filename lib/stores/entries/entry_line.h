@@ -9,17 +9,21 @@
 
 #include "stores/collections/collection.h"
 
-enum line_content { LINE_OF_ENTRY, LINE_OF_KEY };
+enum line_content { LINE_OF_KEY, LINE_OF_ENTRY, LINE_OF_DECLARED_ENTRY /* the user has named its format */ };
 
 enum line_flaw {
 	LINE_IS_CLEAR,
 	LINE_HAS_NUL, /* it may be the output of -0 */
 	LINE_HAS_BREAK,
+	LINE_HAS_MARK, /* it starts with a byte-order mark, which a reader would remove */
 	LINE_IS_ENTRY /* it has the form in which `ls` or `dump` prints a whole entry */
 };
 
 /* For a line of input that is not read as JSON. */
 enum line_flaw entry_line_check(const struct collection_shape *store, enum line_content content, struct bytes line);
+
+/* Returns whether a JSON value and a tab start the line. `ls` prints a key like that, and `dump` prints no tab. */
+bool entry_line_has_json_column(struct bytes line);
 
 /*
  * For the first JSON value of an input without a declared format, where an entry has only one part, of this type.

@@ -163,9 +163,10 @@ static void prefixes_and_forms(void **state)
 	assert_run(&shop, "get k1", EXIT_YES, "{\"key\":\"k1\",\"value\":\"x\\ty\\n\\u0000\"}\n");
 	assert_run(&shop, "len", EXIT_YES, "{\"count\":1}\n");
 	shop.options.form = VERB_NUL;
-	assert_int_equal(run(&shop, "ls"), EXIT_YES);
-	assert_int_equal(shop.output.size, 9);
-	assert_memory_equal(shop.output.data, "k1\0x\ty\n\0\0", 9);
+	assert_int_equal(run(&shop, "ls"), EXIT_DATA);
+	assert_int_equal(run(&shop, "keys"), EXIT_YES);
+	assert_int_equal(shop.output.size, 3);
+	assert_memory_equal(shop.output.data, "k1\0", 3);
 	shop.options = (struct verb_options){0};
 	assert_int_equal(run(&shop, "get k1"), EXIT_YES);                 /* alone: as it is */
 	assert_memory_equal(shop.output.data, "x\ty\n\0\n", 6);

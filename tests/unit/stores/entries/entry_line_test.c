@@ -42,6 +42,20 @@ static void a_key_does_not_have_the_form_of_an_entry(void **state)
 	assert_int_equal(flaw_of_key(COLLECTION_MAP, TYPE_JSON, "{\"key\":1,\"bucket\":2}"), LINE_IS_CLEAR);
 }
 
+static void a_line_of_dump_is_text_only_on_request(void **state)
+{
+	const struct collection_shape store = {.kind = COLLECTION_SET};
+	const struct bytes line = TEXT("{\"value\":1,\"mosaik\":{}}");
+
+	(void)state;
+	assert_int_equal(entry_line_check(&store, LINE_OF_KEY, line), LINE_IS_ENTRY);
+	assert_int_equal(entry_line_check(&store, LINE_OF_ENTRY, line), LINE_IS_ENTRY);
+	assert_int_equal(entry_line_check(&store, LINE_OF_DECLARED_ENTRY, line), LINE_IS_CLEAR);
+	assert_int_equal(entry_line_check_listed(TYPE_STR, TEXT("{\"value\":1,\"mosaik\":{}}{}"), '\n'), LINE_IS_ENTRY);
+	assert_true(entry_line_has_json_column(TEXT("{\"key\":1,\"value\":2}\t")));
+	assert_false(entry_line_has_json_column(TEXT("{\"key\":1,\t\"value\":2}")));
+}
+
 static void json_is_either_ambiguous_or_not_listed(void **state)
 {
 	static const struct {
@@ -68,11 +82,13 @@ static void json_is_either_ambiguous_or_not_listed(void **state)
 	assert_int_equal(entry_line_check_listed(TYPE_JSON, TEXT("[{\"mosaik\":{},\"value\":1}]"), '\n'), LINE_IS_CLEAR);
 }
 
-static void a_listed_field_does_not_contain_its_end(void **state)
+static void a_listed_field_is_read_back_whole(void **state)
 {
 	(void)state;
 	assert_int_equal(entry_line_check_listed(TYPE_STR, TEXT("a\nb"), '\n'), LINE_HAS_BREAK);
 	assert_int_equal(entry_line_check_listed(TYPE_BYTES, TEXT("a\r"), '\n'), LINE_HAS_BREAK);
+	assert_int_equal(entry_line_check_listed(TYPE_STR, TEXT(TEXT_BOM "a"), '\n'), LINE_HAS_MARK);
+	assert_int_equal(entry_line_check_listed(TYPE_BYTES, TEXT("\xFF"), '\n'), LINE_IS_CLEAR);
 	assert_int_equal(entry_line_check_listed(TYPE_BYTES, TEXT("a\nb"), '\0'), LINE_IS_CLEAR);
 	assert_int_equal(entry_line_check_listed(TYPE_BYTES, TEXT("a\0b"), '\0'), LINE_HAS_NUL);
 	assert_int_equal(entry_line_check_listed(TYPE_U64, TEXT("\0\0\0\0\0\0\0\n"), '\0'), LINE_IS_CLEAR);
@@ -97,8 +113,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(no_line_has_a_nul),
 		cmocka_unit_test(a_key_does_not_have_the_form_of_an_entry),
+		cmocka_unit_test(a_line_of_dump_is_text_only_on_request),
 		cmocka_unit_test(json_is_either_ambiguous_or_not_listed),
-		cmocka_unit_test(a_listed_field_does_not_contain_its_end),
+		cmocka_unit_test(a_listed_field_is_read_back_whole),
 		cmocka_unit_test(a_store_drops_no_member),
 	};
 

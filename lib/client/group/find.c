@@ -19,6 +19,7 @@ enum { RANK_ANY = 1, RANK_THIS_HOST = 2, RANK_NEAREST = 4, RANK_MACHINE = 8 };
 
 struct find_search {
 	const struct find_query *query;
+	const struct id *only;        /* no other group is read; NULL: all are */
 	struct find_result *result;
 	struct near near;
 	const char *destroyed;        /* the note of the nearest node; NULL: it has none */
@@ -28,15 +29,16 @@ struct find_search {
 };
 
 /* Records a similar name, as a suggestion in case the wanted name is not found. */
-static void note_similar(struct find_search *search, const char *listed)
+static void note_similar(struct find_search *search, const struct card *card, const struct id *id)
 {
 	const struct find_query *query = search->query;
+	const char *listed = card_name(card, id) ? card_name(card, id) : "", *types;
 	struct group_name read = group_name_read(listed);
 	struct near *near = &search->near;
 	char name[ENTRY_NAME_MAX + 1];
 
 	snprintf(name, sizeof name, "%.*s", (int)read.name.size, (const char *)read.name.data);
-	if (near->best && near->distance == 0)
+	if ((near->best && near->distance == 0) || group_name_matches(listed, query->kind, query->name, &types))
 		return;
 	if (bytes_equal(read.kind, bytes_of_text(query->kind)))
 		near_offer(near, name);
@@ -99,10 +101,8 @@ static void consider(struct find_search *search, const struct card *card, const 
 	struct found_group *group;
 	unsigned rank = RANK_ANY;
 
-	if (!listed || !group_name_matches(listed, query->kind, query->name, &types)) {
-		note_similar(search, listed ? listed : "");
+	if (!listed || !group_name_matches(listed, query->kind, query->name, &types))
 		return;
-	}
 	if (pool_note_names_destroyed(search->destroyed, id))
 		return;
 	if ((query->types || query->id) && !is_wanted(query, id, types)) {
@@ -130,10 +130,25 @@ static void consider(struct find_search *search, const struct card *card, const 
 	snprintf(group->types, sizeof group->types, "%s", types);
 }
 
-static void consider_peer(struct find_search *search, const struct card *card)
+typedef void listing_function(struct find_search *search, const struct card *card, const struct id *id);
+
+static void visit_peer(struct find_search *search, const struct card *card, listing_function *visit)
 {
-	for (size_t i = 0; i < card->groups.count; i++)
-		consider(search, card, &card->groups.id[i]);
+	if (search->only && id_set_has(&card->groups, search->only))
+		visit(search, card, search->only);
+	for (size_t i = 0; !search->only && i < card->groups.count; i++)
+		visit(search, card, &card->groups.id[i]);
+}
+
+static void visit_listings(struct find_search *search, const struct catalog *catalog, listing_function *visit)
+{
+	const struct catalog_peer *nearest = catalog_find(catalog, search->query->nearest);
+
+	if (nearest) /* usually the best, which spares the others the check for this host */
+		visit_peer(search, &nearest->entry->card, visit);
+	CATALOG_EACH (one, catalog)
+		if (one != nearest)
+			visit_peer(search, &one->entry->card, visit);
 }
 
 /* Chooses among the groups that still have an untried member. */
@@ -160,21 +175,33 @@ static void choose(struct find_search *search)
 	result->outcome = count == 0 ? FIND_NONE : count == 1 ? FIND_MEMBER : FIND_AMBIGUOUS;
 }
 
-void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out)
+static void search_catalog(const struct catalog *catalog, const struct find_query *query, const struct id *only,
+	struct find_result *out)
 {
-	struct find_search search = {.query = query, .result = out, .near = near_to(query->name)};
+	struct find_search search = {.query = query, .only = only, .result = out, .near = near_to(query->name)};
 	const struct catalog_peer *nearest = catalog_find(catalog, query->nearest);
 
 	*out = (struct find_result){.outcome = FIND_NONE};
 	search.destroyed = nearest ? pool_note_destroyed(&nearest->entry->card) : NULL;
-	if (nearest) /* usually the best, which spares the others the check for this host */
-		consider_peer(&search, &nearest->entry->card);
-	CATALOG_EACH (one, catalog)
-		if (one != nearest)
-			consider_peer(&search, &one->entry->card);
+	visit_listings(&search, catalog, consider);
+	if (search.count == 0 && !only)
+		visit_listings(&search, catalog, note_similar);
 	choose(&search);
 	id_table_free_all(&search.by_id);
 	memory_free(search.group);
+}
+
+/* A whole id needs no scan of all groups, unless a failure must be explained. */
+void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out)
+{
+	struct id whole;
+
+	if (query->id && id_from_hex(query->id, &whole) == OK) {
+		search_catalog(catalog, query, &whole, out);
+		if (out->outcome == FIND_MEMBER)
+			return;
+	}
+	search_catalog(catalog, query, NULL, out);
 }
 
 size_t find_older_members(const struct catalog *catalog, const struct id *group, char out[FIND_OLDER_SIZE])

@@ -49,7 +49,7 @@ struct find_result {
 	struct found_group other;           /* FIND_AMBIGUOUS: the second group */
 	bool has_other;                     /* a group has this name, but other types or another id */
 	char other_types[FIND_TYPES_MAX];   /* its types */
-	char near[ENTRY_NAME_MAX]; /* a listed name similar to the wanted one, or a store of another kind; "": none */
+	char near[ENTRY_NAME_MAX]; /* if no group matches: a similar name, or a store of another kind; "": none */
 };
 
 /* Identifies one peer's listing of one group. */

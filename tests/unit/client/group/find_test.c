@@ -343,6 +343,27 @@ static void many_false_listings_hide_no_group(void **unused)
 	}
 }
 
+static void a_successful_search_skips_the_work_that_explains_a_failure(void **unused)
+{
+	struct fixture fixture = fixture_new();
+	struct id whole = group_id("map conf", "b");
+	char text[ID_TEXT_SIZE];
+
+	(void)unused;
+	list(&fixture, 1, "map conf", "a");
+	list(&fixture, 1, "map cons", "a");
+	assert_int_equal(pick(&fixture, "map", "conf", NULL), 1);
+	assert_string_equal(fixture.found.near, "");
+	id_format(&whole, text);
+	fixture.query.id = text;
+	assert_int_equal(pick(&fixture, "map", "conf", NULL), 0);
+	assert_true(fixture.found.has_other);
+	list(&fixture, 2, "map conf", "b");
+	assert_int_equal(pick(&fixture, "map", "conf", NULL), 2);
+	assert_false(fixture.found.has_other); /* only the listings of that id were read */
+	fixture_fini(&fixture);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -355,6 +376,7 @@ int main(void)
 		cmocka_unit_test(a_member_on_this_host_is_preferred_to_other_unconnected_ones),
 		cmocka_unit_test(a_member_with_the_state_machine_is_preferred),
 		cmocka_unit_test(a_similar_name_is_suggested),
+		cmocka_unit_test(a_successful_search_skips_the_work_that_explains_a_failure),
 		cmocka_unit_test(the_types_are_those_of_the_picked_member),
 		cmocka_unit_test(many_false_listings_hide_no_group),
 		cmocka_unit_test(only_the_older_members_of_the_group_are_named),

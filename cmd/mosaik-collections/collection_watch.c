@@ -4,7 +4,8 @@
  *     --from V                                                    -> follow from V
  *     --from CURSOR                                               -> follow after it; in another history, reset
  *     default: an empty query, for the version       -> version V -> follow from V + 1
- *     --initial: pages until all have one version    -> version V -> follow from V + 1
+ *     --initial: the pages of one snapshot           -> version V -> follow from V + 1
+ *     the snapshot is lost between two pages         -> reset, and read the content again
  *     no member has the next change any more         -> reset; with --initial, read the content again
  *
  * A watch of a single value needs no reset: the value is read again, and printed if it differs from the last one printed.
@@ -30,7 +31,9 @@ struct watcher {
 	bool exact;             /* the filter is a whole key, not a prefix */
 	struct collection_events *events;
 	struct collection_pages pages;
-	struct buffer entries;  /* the content as a sequence of changes; printed once all pages have the same version */
+	struct buffer entries;  /* a sequence of changes: the entries that were read, but not queued */
+	enum { LISTING_NONE, LISTING_UNQUEUED, LISTING_QUEUED } listing; /* of the content; whether an entry was queued */
+	int tries;              /* of this listing */
 	bool is_single;         /* one key, or a cell or once */
 	bool has_last;          /* `last` is what the reader last received */
 	struct buffer last;     /* the change that set the single value; empty: no value */
@@ -86,33 +89,6 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	buffer_fini(&encoded);
 }
 
-/* Reads the whole content, and retries until all pages have the same version. Returns the exit status. */
-static int read_content(struct watcher *watcher, uint64_t *version)
-{
-	struct collection_pages *pages = &watcher->pages;
-	int status;
-
-	for (int tries = 0; tries < TRIES_MAX; tries++) {
-		*pages = (struct collection_pages){.shape = &watcher->shape,
-			.with_revisions = watcher->invocation->settings->revision.is_shown,
-			.prefix = buffer_bytes(&watcher->filter),
-			.entry = on_entry,
-			.self = watcher};
-
-		while ((status = collection_read_page(watcher->remote, watcher->invocation->settings, pages)) == EXIT_YES &&
-			pages->first == pages->last)
-			;
-		*version = pages->last;
-		pages_fini(pages);
-		if (status != EXIT_YES)
-			return status == EXIT_NO ? EXIT_YES : status;
-		buffer_fini(&watcher->entries);
-	}
-	report("busy", NULL, "%s '%s' changes faster than it can be read", collection_kind_name(watcher->shape.kind),
-		watcher->invocation->store);
-	return EXIT_TEMPORARY;
-}
-
 /* Returns the exit status. */
 static int read_version(struct watcher *watcher, uint64_t *version)
 {
@@ -150,30 +126,113 @@ static struct bytes single_change(struct watcher *watcher, bool is_first, struct
 	return buffer_bytes(end);
 }
 
-/* Queues the content if it is wanted, and follows later changes. is_first: not after a reset. Returns the exit status. */
-static int begin(struct watcher *watcher, bool is_first)
+static void follow_after(struct watcher *watcher, uint64_t version)
 {
-	bool reads = watcher->invocation->settings->initial || watcher->is_single;
-	struct buffer end = {0};
-	uint64_t version = 0;
-	int status = reads ? read_content(watcher, &version) : read_version(watcher, &version);
-	struct bytes entries = buffer_bytes(&watcher->entries), change;
-
 	resume_init(&watcher->reached, version + 1);
-	if (status == EXIT_YES && watcher->is_single) {
-		change = single_change(watcher, is_first, &end);
-		if (change.size > 0 && events_add(watcher->events, version, change, true, cursor_of(watcher)) != OK)
-			status = remote_malformed();
-	} else {
-		while (status == EXIT_YES && sequence_next(&entries, &change))
-			if (events_add(watcher->events, version, change, entries.size == 0,
-				    entries.size == 0 ? cursor_of(watcher) : NULL) != OK)
-				status = remote_malformed();
+	remote_follow(watcher->remote, watcher->follows, version + 1, buffer_bytes(&watcher->filter));
+}
+
+static void queue_reset(struct watcher *watcher, uint64_t version, const char *cursor)
+{
+	enum error error = events_add(watcher->events, version, bytes_of(NULL, 0), false, cursor);
+
+	ASSERT(error == OK); /* a reset is always valid */
+}
+
+static void start_listing(struct watcher *watcher)
+{
+	pages_fini(&watcher->pages);
+	watcher->pages = (struct collection_pages){.shape = &watcher->shape,
+		.with_revisions = watcher->invocation->settings->revision.is_shown,
+		.prefix = buffer_bytes(&watcher->filter),
+		.entry = on_entry,
+		.self = watcher};
+	buffer_clear(&watcher->entries);
+	watcher->listing = LISTING_UNQUEUED;
+}
+
+/* Returns the exit status. */
+static int repeat_listing(struct watcher *watcher)
+{
+	if (++watcher->tries == TRIES_MAX) {
+		report("busy", NULL, "%s '%s' changes faster than it can be read", collection_kind_name(watcher->shape.kind),
+			watcher->invocation->store);
+		return EXIT_TEMPORARY;
 	}
+	if (watcher->listing == LISTING_QUEUED)
+		queue_reset(watcher, watcher->pages.last, NULL);
+	start_listing(watcher);
+	return EXIT_YES;
+}
+
+/* Queues all entries but one, which may be the last of the listing. Returns the exit status. */
+static int queue_entries(struct watcher *watcher)
+{
+	struct bytes rest = buffer_bytes(&watcher->entries), change;
+	size_t queued = 0;
+
+	while (sequence_next(&rest, &change) && rest.size > 0) {
+		if (events_add(watcher->events, watcher->pages.last, change, false, NULL) != OK)
+			return remote_malformed();
+		queued = watcher->entries.size - rest.size;
+		watcher->listing = LISTING_QUEUED;
+	}
+	buffer_drop_front(&watcher->entries, queued);
+	return EXIT_YES;
+}
+
+/* Queues the last entry, and follows later changes. Returns the exit status. */
+static int end_listing(struct watcher *watcher, bool is_first)
+{
+	struct bytes entries = buffer_bytes(&watcher->entries), change = {0};
+	struct buffer end = {0};
+	enum error error = OK;
+
+	watcher->listing = LISTING_NONE;
+	follow_after(watcher, watcher->pages.last);
+	if (watcher->is_single)
+		change = single_change(watcher, is_first, &end);
+	else
+		(void)sequence_next(&entries, &change);
+	if (change.size > 0)
+		error = events_add(watcher->events, watcher->pages.last, change, true, cursor_of(watcher));
 	buffer_fini(&end);
 	buffer_fini(&watcher->entries);
+	return error == OK ? EXIT_YES : remote_malformed();
+}
+
+static bool has_room(const struct watcher *watcher)
+{
+	return events_bytes(watcher->events) < EVENTS_BYTES_MAX;
+}
+
+/* Reads pages until the listing ends or the queue is full. A single value needs no room. Returns the exit status. */
+static int continue_listing(struct watcher *watcher, bool is_first)
+{
+	int status = EXIT_YES;
+
+	while (status == EXIT_YES && (watcher->is_single || has_room(watcher))) {
+		status = collection_read_page(watcher->remote, watcher->invocation->settings, &watcher->pages);
+		if (status == EXIT_YES)
+			status = watcher->pages.first == watcher->pages.last ? queue_entries(watcher) : repeat_listing(watcher);
+	}
+	return status == EXIT_NO ? end_listing(watcher, is_first) : status;
+}
+
+/* Begins to list the content if it is wanted, or else to follow. is_first: not after a reset. Returns the exit status. */
+static int begin(struct watcher *watcher, bool is_first)
+{
+	uint64_t version = 0;
+
+	if (watcher->invocation->settings->initial || watcher->is_single) {
+		watcher->tries = 0;
+		start_listing(watcher);
+		return continue_listing(watcher, is_first);
+	}
+	int status = read_version(watcher, &version);
+
 	if (status == EXIT_YES)
-		remote_follow(watcher->remote, watcher->follows, version + 1, buffer_bytes(&watcher->filter));
+		follow_after(watcher, version);
 	return status;
 }
 
@@ -228,8 +287,6 @@ static int on_change(struct watcher *watcher, const struct client_fact *fact)
 /* Returns the exit status. */
 static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 {
-	enum error error;
-
 	if (fact->kind == CLIENT_RESULT)
 		return remote_outcome(watcher->remote, fact->reason);
 	if (fact->kind != CLIENT_EVENT)
@@ -238,9 +295,7 @@ static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 		return on_change(watcher, fact);
 	if (!watcher->is_single) {
 		resume_init(&watcher->reached, fact->position + 1);
-		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0), false,
-			watcher->invocation->settings->initial ? NULL : cursor_of(watcher));
-		ASSERT(error == OK); /* a reset is always valid */
+		queue_reset(watcher, fact->position, watcher->invocation->settings->initial ? NULL : cursor_of(watcher));
 		/* A new history has no revisions until `begin` requests them. */
 		if (!watcher->invocation->settings->initial && !watcher->invocation->settings->revision.is_shown)
 			return EXIT_YES;
@@ -253,19 +308,22 @@ static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 static int watch(struct watcher *watcher)
 {
 	struct client_fact fact;
-	bool has_room;
 	int status = EXIT_YES, exit_status;
+	msec until;
 
 	do {
-		while (status == EXIT_YES && events_bytes(watcher->events) < EVENTS_BYTES_MAX &&
+		if (watcher->listing != LISTING_NONE)
+			status = continue_listing(watcher, false);
+		while (status == EXIT_YES && watcher->listing == LISTING_NONE && has_room(watcher) &&
 			remote_take(watcher->remote, &fact))
 			status = on_fact(watcher, &fact);
 		if (status != EXIT_YES)
 			return status;
 		if (!events_tell(watcher->events, &exit_status))
 			return exit_status;
-		has_room = events_bytes(watcher->events) < EVENTS_BYTES_MAX;
-	} while (remote_wait(watcher->remote, has_room, events_due(watcher->events)));
+		until = watcher->listing != LISTING_NONE && has_room(watcher) ? remote_now(watcher->remote)
+									      : events_due(watcher->events);
+	} while (remote_wait(watcher->remote, has_room(watcher), until));
 	return remote_outcome(watcher->remote, ERROR_CANCELLED);
 }
 
@@ -349,6 +407,8 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	}
 	events_free(watcher.events);
 	status = remote_free(watcher.remote, status);
+	pages_fini(&watcher.pages);
+	buffer_fini(&watcher.entries);
 	buffer_fini(&watcher.filter);
 	buffer_fini(&watcher.last);
 	buffer_fini(&watcher.cursor);

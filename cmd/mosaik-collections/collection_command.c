@@ -217,7 +217,7 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		return collection_patient_run(&invocation);
 	if (route->only_store && invocation.count > 0)
 		usage_error("unexpected operand '%s'", invocation.operand[0]);
-	return row->next ? collection_update_run(&invocation) : route->run(&invocation);
+	return route->run(&invocation);
 }
 
 int collection_main(const struct collection_program *program, int argc, char **argv)

@@ -1,6 +1,6 @@
 /*
  * collection_update.c - optimistic read-modify-write: reads a value, pipes it through CMD, and stores the result with a
- * compare-and-swap. It retries after a conflict. Verbs that compute a value from the previous one do the same without a CMD.
+ * compare-and-swap. It retries after a conflict.
  *
  *     get -> CMD (the value on its stdin, the new one on its stdout) -> compare-and-swap -> done
  *              ^                                                               | conflict
@@ -36,8 +36,7 @@ struct updater {
 	struct buffer before;            /* CMD's input, in stored form; empty if there is no value */
 	bool was_there;
 	uint64_t version;                /* of the store after the swap */
-	const struct verb *verb;         /* computes the next value; NULL: CMD does */
-	struct verb_call call;
+	struct buffer key;               /* in stored form */
 	/* CMD, while it runs. */
 	struct child *child;             /* NULL: CMD does not run */
 	int pipes[2];                    /* to and from CMD; -1: closed */
@@ -192,18 +191,6 @@ static int parse_output(const struct updater *updater, struct buffer *after)
 	return EXIT_DATA;
 }
 
-/* Computes the next value with the verb. Returns the exit status. */
-static int compute(const struct updater *updater, struct buffer *after)
-{
-	struct bytes before = buffer_bytes(&updater->before);
-	char problem[VALUES_PROBLEM_SIZE];
-
-	if (updater->verb->next(&updater->call, updater->was_there ? &before : NULL, after, problem))
-		return EXIT_YES;
-	report("value", NULL, "%s", problem);
-	return EXIT_DATA;
-}
-
 static void remember(struct updater *updater, bool is_there, struct bytes value)
 {
 	buffer_assign(&updater->before, value);
@@ -219,7 +206,7 @@ static int read_value(struct updater *updater)
 	enum error error;
 	bool is_there;
 
-	value_query(&updater->shape, buffer_bytes(&updater->call.part[PART_KEY]), &text);
+	value_query(&updater->shape, buffer_bytes(&updater->key), &text);
 	error = collection_fetch(updater->remote, updater->invocation->settings, &text, &answer);
 	if (error != OK)
 		return remote_outcome(updater->remote, error);
@@ -254,7 +241,7 @@ static enum error propose_swap(struct updater *updater, const struct value_swap 
  * `before` has the current value. */
 static int swap(struct updater *updater, struct bytes after, bool *is_done)
 {
-	struct value_swap swap = {.key = buffer_bytes(&updater->call.part[PART_KEY]),
+	struct value_swap swap = {.key = buffer_bytes(&updater->key),
 		.was_there = updater->was_there,
 		.before = buffer_bytes(&updater->before),
 		.after = after};
@@ -297,26 +284,20 @@ static int update(struct updater *updater)
 	bool is_done = false;
 	int status;
 
-	if (invocation->count > 0 && value_key(&updater->shape, invocation->operand[0], &updater->call.part[PART_KEY]) != OK)
+	if (invocation->count > 0 && value_key(&updater->shape, invocation->operand[0], &updater->key) != OK)
 		return collection_refuse(invocation->operand[0], updater->shape.type[PART_KEY]);
 	status = read_value(updater);
 	while (status == EXIT_YES && !is_done) {
 		buffer_clear(&after);
-		if (updater->verb)
-			status = compute(updater, &after);
-		else if ((status = run_command(updater)) == EXIT_YES)
+		status = run_command(updater);
+		if (status == EXIT_YES)
 			status = parse_output(updater, &after);
 		if (status == EXIT_YES)
 			status = swap(updater, buffer_bytes(&after), &is_done);
 	}
-	if (status == EXIT_YES && updater->verb)
-		verb_show(&updater->call, buffer_bytes(&after), &output);
-	if (status == EXIT_YES && invocation->settings->print_version)
+	if (status == EXIT_YES && invocation->settings->print_version) {
 		collection_put_version(updater->version, &output);
-	if (output.size > 0) {
 		status = collection_print(&output);
-		if (status != EXIT_YES && !invocation->settings->print_version)
-			warn("'%s' changed the store, but its result could not be printed", invocation->verb);
 	}
 	buffer_fini(&after);
 	buffer_fini(&output);
@@ -326,20 +307,16 @@ static int update(struct updater *updater)
 int collection_update_run(const struct collection_invocation *invocation)
 {
 	bool has_key = value_has_key(invocation->kind);
-	struct verb_options options = collection_verb_options(invocation->settings);
-	struct updater updater = {.invocation = invocation,
-		.verb = verb_find(invocation->kind, invocation->verb),
-		.pipes = {-1, -1}};
+	struct updater updater = {.invocation = invocation, .pipes = {-1, -1}};
 	int status;
 
-	if (invocation->count != (has_key ? 1 : 0) || !(invocation->command || updater.verb))
-		usage_error("%s takes STORE%s%s", invocation->verb, has_key ? " KEY" : "", updater.verb ? "" : " -- CMD");
-	updater.call = (struct verb_call){.shape = &updater.shape, .verb = updater.verb, .options = &options};
+	if (invocation->count != (has_key ? 1 : 0) || !invocation->command)
+		usage_error("%s takes STORE%s -- CMD", invocation->verb, has_key ? " KEY" : "");
 	updater.remote = collection_find(invocation,
 		(struct remote_wanted){.is_brief = true, .waiting = WAITS_FOR_FAILOVER, .permission = ACCESS_WRITE},
 		&updater.shape);
 	status = remote_free(updater.remote, update(&updater));
-	verb_fini(&updater.call);
+	buffer_fini(&updater.key);
 	buffer_fini(&updater.before);
 	buffer_fini(&updater.cmd_output);
 	return status;

@@ -71,7 +71,7 @@ static int show_answer(const struct collection_settings *settings, struct verb_c
 	int status = verb_answer(call, answer, output);
 
 	if (status != EXIT_YES && status != EXIT_NO)
-		report("refused", NULL, "%s", call->problem);
+		report(verb_problem_word(call), NULL, "%s", call->problem);
 	else if (settings->print_version && status == EXIT_YES && !verb_is_midway(call))
 		collection_put_version(version, output);
 	else if (!settings->print_version && output->size > 0)
@@ -122,10 +122,11 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 	job_report_answer(call, answer->bytes);
 	if (status == EXIT_NO && verb_is_push(call->verb))
 		report_refusal(remote, settings, call);
-	if (status != EXIT_YES || output->size < PRINT_AT)
+	if ((status != EXIT_YES && !(status == EXIT_NO && call->batches)) || output->size < PRINT_AT)
 		return status;
-	return verb_is_list(call->verb) && call->pages.resumes ? collection_print_page(remote, output)
-							       : collection_print(output);
+	int printed = call->pages.resumes ? collection_print_page(remote, output) : collection_print(output);
+
+	return printed != EXIT_YES ? printed : status;
 }
 
 static struct client_request request_of(const struct collection_settings *settings, const struct verb_call *call,
@@ -211,7 +212,8 @@ static struct remote *find_store(const struct collection_invocation *invocation,
 	struct remote *remote = collection_find(invocation,
 		(struct remote_wanted){.permission = call->verb->writes ? ACCESS_WRITE : ACCESS_READ,
 			.is_brief = true,
-			.predict = call->verb->writes || call->options->input ? NULL : predict,
+			.waiting = verb_is_increment(call->verb) ? WAITS_FOR_FAILOVER : WAITS_FOR_RESULT,
+			.predict = call->verb->writes || call->options->input || verb_can_batch(call) ? NULL : predict,
 			.predict_self = &prediction},
 		shape);
 
@@ -266,6 +268,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	remote = find_store(invocation, &call, &shape);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);
+	call.batches = verb_can_batch(&call) && remote_has_capabilities(remote, SKILL_V0_8);
 	if (remote_has_capabilities(remote, verb_capabilities(&call)) || verb_fall_back(&call))
 		status = run_call(remote, settings, &call, &output);
 	else

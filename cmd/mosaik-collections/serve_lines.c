@@ -168,6 +168,7 @@ static void read_line(struct serve_lines *lines, struct bytes record)
 	line->text.options.form = collection_verb_options(lines->options.invocation->settings).form;
 	line->call = (struct verb_call){.shape = &lines->options.shape, .verb = line->text.verb, .options = &line->text.options,
 		.operand = line->text.operand, .count = line->text.count};
+	line->call.batches = verb_can_batch(&line->call);
 	lines->next = line;
 }
 

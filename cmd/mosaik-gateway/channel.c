@@ -4,6 +4,7 @@
 #include "cmd/mosaik-gateway/channel.h"
 
 #include "core/base/memory.h"
+#include "core/wire/level.h"
 #include "cmd/shared/verbs/shape_text.h"
 #include "cmd/shared/locks/lock_service.h"
 #include "cmd/mosaik-gateway/channel_error.h"
@@ -60,6 +61,13 @@ bool channel_has_capabilities(struct channel *channel, uint64_t skills)
 	return true;
 }
 
+bool channel_awaits_upgrade(const struct channel *channel)
+{
+	uint64_t skills = catalog_skills(catalog_client_catalog(channel->pool->catalog), &channel->client.member);
+
+	return (skills & level_closed_bit(level_latest())) != 0;
+}
+
 static bool is_shared(const struct channel *channel)
 {
 	return id_table_get(&channel->pool->shared, &channel->id) == channel;
@@ -82,8 +90,8 @@ static void start_client(struct channel *channel)
 	/* Retries until the deadline would make the outcome of a refused write unknown, and hide that a record was deleted. */
 	bool retries = channel->use != CHANNEL_WRITES && channel->kind != API_STREAM;
 	struct group_client_options options = {.waiting = retries ? WAITS_FOR_FAILOVER : WAITS_FOR_RESULT,
-		.query = {target.kind, target.name, .is_on_this_host = common->no_local ? NULL : local_has_node,
-			.network = &common->network},
+		.query = {target.kind, target.name, .id = channel->kind == API_LOCK ? pool->lock_group : NULL,
+			.is_on_this_host = common->no_local ? NULL : local_has_node, .network = &common->network},
 		.key = is_public ? group_key(common, target.kind, target.name, NULL) : pool->key[channel->key],
 		.is_key_public = is_public,
 		.policy = channel->kind == API_LOCK || channel->kind == API_REGISTRY ? NULL : rule_policy(common),
@@ -419,6 +427,9 @@ void channel_pool_init(struct channel_pool *pool, struct catalog_client *catalog
 	pool->key = memory_new((pool->keys + 1) * sizeof *pool->key);
 	for (size_t i = 0; i < pool->keys; i++)
 		pool->key[i] = group_key(&catalog->common, "", "", key_paths->text[i]);
+	struct id lock_group = lock_service_group(&catalog->common);
+
+	id_format(&lock_group, pool->lock_group);
 	list_init(&pool->channels);
 	(void)rule_policy(&catalog->common); /* an invalid rule must end the program now, not at the first request */
 }

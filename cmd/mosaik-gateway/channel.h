@@ -24,6 +24,7 @@ struct channel_pool {
 	struct catalog_client *catalog;
 	struct id *key; /* of -k */
 	size_t keys;
+	char lock_group[ID_TEXT_SIZE]; /* its id, so that the search of each lock request does not read all stores */
 	struct list channels;
 	struct number_table by_link; /* a cache: channels by their last_link */
 	struct id_table shared;
@@ -79,6 +80,7 @@ void channel_leave(struct channel_user *user); /* abandons its call; does nothin
 bool channel_has_leader(const struct channel *channel); /* a member is connected, and has not reported that it lacks one */
 /* Like remote_has_capabilities, and notices an upgrade of the members. */
 bool channel_has_capabilities(struct channel *channel, uint64_t skills);
+bool channel_awaits_upgrade(const struct channel *channel); /* its member has a store whose upgrade has not ended */
 void channel_retire(struct channel *channel);
 void channel_touch(struct channel *channel); /* after direct use of its client */
 

@@ -1,5 +1,7 @@
 /*
  * handler_verb.c - runs a verb of cmd/shared/verbs/verbs.h. The next page of a list is read when the caller has room for it.
+ *
+ * A `get` of several entries begins on the shared channel. If one answer cannot hold them, it begins again with a snapshot.
  */
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/api/api_operands.h"
@@ -11,26 +13,60 @@
 
 struct verb_task {
 	struct api_operands operands;
+	bool has_answer;
 	uint64_t snapshot; /* the version of the first answer */
 };
+
+static void restart_with_snapshot(struct task *task)
+{
+	struct verb_task *state = task->state;
+
+	api_operands_fini(&state->operands);
+	*state = (struct verb_task){.has_answer = false};
+	buffer_clear(&task->output);
+	task->error.status = 0;
+	task->reads_snapshot = true;
+	task_reconnect(task);
+}
 
 static void start(struct task *task)
 {
 	struct verb_task *state = task->state;
 	struct verb_call *call = &state->operands.call;
+	struct channel *channel = task->user.channel;
 
 	task->shows_version = true;
 	if (!api_operands_read(&task->request, task_shape(task), &state->operands, &task->error)) {
 		task_finish(task);
 		return;
 	}
-	if (!channel_has_capabilities(task->user.channel, verb_capabilities(call)) && !verb_fall_back(call))
+	/* A refused command would end the session that all writers of this store share. */
+	if (verb_is_increment(call->verb) && channel_awaits_upgrade(channel))
+		(void)verb_fall_back(call);
+	call->batches = verb_can_batch(call) && channel_has_capabilities(channel, SKILL_V0_8);
+	if (!channel_has_capabilities(channel, verb_capabilities(call)) && !verb_fall_back(call))
 		task_fail(task, ERROR_OLDER_MEMBER);
+	else if (verb_can_batch(call) && !call->batches && !task->reads_snapshot)
+		restart_with_snapshot(task);
 }
 
-static bool continues_snapshot(const struct verb_call *call)
+static bool continues_snapshot(const struct task *task)
 {
-	return call->pages.resumes || call->asked > 1;
+	return task->reads_snapshot && ((const struct verb_task *)task->state)->has_answer;
+}
+
+/* With the requests of 0.7, increments of one key take turns, because all but one of their swaps would fail in each round. */
+static bool await_turn(struct task *task, const struct verb_call *call)
+{
+	if (!task_take_turn(task, bytes_of(call->operand[0], call->operand_size[0])))
+		return false; /* the tasks ahead are not younger, so their deadlines limit the wait */
+	if (!verb_proposes(call) && task_now(task) >= task->received_at + task->runner->timeout) {
+		api_fail(&task->error, 503, "busy", "other updates of this key have used up the gateway's timeout (-W)");
+		task_finish(task);
+		return false;
+	}
+	task_extend(task); /* a request just before the deadline would time out, and a swap have an unknown outcome */
+	return true;
 }
 
 static void step(struct task *task)
@@ -40,6 +76,8 @@ static void step(struct task *task)
 	bool is_too_large = !verb_is_list(call->verb) && task->output.size > OUTPUT_MAX;
 
 	if (call->pages.resumes && !task_next_page(task))
+		return;
+	if (call->increment_step != INCREMENT_NONE && !await_turn(task, call))
 		return;
 	if (!is_too_large && !verb_next(call, &task->command)) {
 		if (call->problem[0] != '\0')
@@ -51,10 +89,10 @@ static void step(struct task *task)
 		task_finish(task);
 	} else if (verb_proposes(call)) {
 		task_propose(task);
-	} else if (continues_snapshot(call)) {
+	} else if (continues_snapshot(task)) {
 		task_extend(task);
 		task_query(task, SNAPSHOT_CONTINUE);
-	} else if (api_request_needs_snapshot(&task->request)) {
+	} else if (task->reads_snapshot) {
 		task_query(task, SNAPSHOT_BEGIN);
 	} else {
 		task_query(task, SNAPSHOT_NONE);
@@ -126,28 +164,32 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		task_hand_over(task, &handler_claim);
 		return;
 	}
-	if (continues_snapshot(call) && answer->position != state->snapshot) {
+	if (continues_snapshot(task) && answer->position != state->snapshot) {
 		task_fail_snapshot(task);
 		return;
 	}
+	state->has_answer = true;
 	state->snapshot = answer->position;
 	if (verb_is_push(call->verb) && result.outcome == OUTCOME_DONE)
 		state->operands.options.form = VERB_JSON_OPEN;
 	if (call->respelling == RESPELLING_READS)
 		result = (struct result){.outcome = OUTCOME_MISMATCH, .left_out = true}; /* that of the cas */
 	status = verb_answer(call, answer->bytes, &task->output);
-	if (status == EXIT_NO) {
+	if (call->batches && !task->reads_snapshot && call->asked < call->count) {
+		restart_with_snapshot(task);
+	} else if (status == EXIT_NO) {
 		explain_no(task, call->outcome);
 		if (result.left_out)
 			replace_with_omitted(result.revision, &task->output);
-	} else if (result.outcome == OUTCOME_LARGE && call->verb->writes && call->verb->shown == SHOWN_VALUE) {
+	} else if (result.outcome == OUTCOME_LARGE && call->verb->writes && call->verb->shown == SHOWN_VALUE &&
+		call->count == 0) {
 		api_fail(&task->error, 400, "too-large", "a pop returns less than %u bytes; use get, and then rm",
 			STATE_RESULT_MAX);
 		task_finish(task);
 	} else if (status == EXIT_PROTOCOL) {
 		task_fail(task, ERROR_MALFORMED);
 	} else if (status != EXIT_YES) {
-		api_fail(&task->error, api_status_of_exit(status), "refused", "%s", call->problem);
+		api_fail(&task->error, api_status_of_exit(status), verb_problem_word(call), "%s", call->problem);
 		task_finish(task);
 	} else if (verb_is_push(call->verb)) {
 		report_eviction(call, &result, &task->output);

@@ -12,10 +12,10 @@
 
 #define JOB_LEASE_VALID (LEASE_DURATION - 500) /* msec; the margin is for clocks that run at different rates */
 
-extern const struct task_handler handler_verb, handler_update, handler_txn, handler_watch, handler_claim, handler_job,
-	handler_lock, handler_append, handler_read, handler_job_list, handler_batch, handler_mark, handler_placement,
-	handler_info, handler_edit, handler_group_claim, handler_group_lease, handler_group_admin, handler_claim_more,
-	handler_job_leases, handler_job_pause;
+extern const struct task_handler handler_verb, handler_txn, handler_watch, handler_claim, handler_job, handler_lock,
+	handler_append, handler_read, handler_job_list, handler_batch, handler_mark, handler_placement, handler_info,
+	handler_edit, handler_group_claim, handler_group_lease, handler_group_admin, handler_claim_more, handler_job_leases,
+	handler_job_pause;
 
 /* Appends the members of a lease whose ttl runs from this time. */
 void handler_group_put_lease(struct task *task, const struct stream_lease *lease, msec began_at);

@@ -16,7 +16,6 @@
 static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_VERB] = &handler_verb,
 	[API_DO_LIST] = &handler_verb,
-	[API_DO_UPDATE] = &handler_update,
 	[API_DO_LIST_JOBS] = &handler_job_list,
 	[API_DO_BATCH] = &handler_batch,
 	[API_DO_TXN] = &handler_txn,

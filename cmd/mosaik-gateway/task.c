@@ -414,11 +414,11 @@ static void on_fact(struct channel_user *user, const struct client_fact *fact)
 		task->handler->on_fact(task, fact);
 }
 
-static enum channel_use use_of(const struct api_request *request)
+static enum channel_use use_of(const struct task *task, const struct api_request *request)
 {
 	/* A shared channel may still lead to an earlier store of the name that `create` has reused. */
 	if (request->kind == API_LOCK || request->action == API_DO_WATCH || request->action == API_DO_CREATE ||
-		api_request_needs_snapshot(request))
+		(task->reads_snapshot && request == &task->request))
 		return CHANNEL_PRIVATE;
 	if (request->member[API_WAIT].number > 0 && !(request->writes && request->kind == API_STREAM))
 		return request->writes ? CHANNEL_CLAIMS : CHANNEL_TAILS;
@@ -431,7 +431,7 @@ void task_reconnect(struct task *task)
 	const struct api_request *target = task->request.party == API_ASKS_REGISTRY ? &registry : &task->request;
 
 	channel_leave(&task->user);
-	channel_join(&task->runner->channels, target, use_of(target), &task->user);
+	channel_join(&task->runner->channels, target, use_of(task, target), &task->user);
 	task->phase = TASK_CONNECTING;
 	task_extend(task);
 	task_wake_at(task, 0);
@@ -473,6 +473,7 @@ void task_runner_add(struct task_runner *runner, struct http_exchange *exchange,
 		.handle.length = (msec)request->member[API_LEASE_TTL].number,
 		.framer.framing = request->framing,
 		.exchange = exchange,
+		.reads_snapshot = request->action == API_DO_LIST || request->action == API_DO_LIST_JOBS,
 		.user = {.wake = on_channel, .on_fact = on_fact},
 		.effect = request->writes ? API_NOT_APPLIED : API_READS_ONLY};
 	task->received_at = task_now(task);

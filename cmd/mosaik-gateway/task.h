@@ -57,6 +57,7 @@ struct task {
 	struct api_framer framer;
 	bool shows_version; /* `position` is the version of the store, for a header of the response */
 	uint64_t position; /* of the last answer */
+	bool reads_snapshot; /* so it needs a channel of its own; task_reconnect follows a change */
 	struct api_error error;
 	enum api_effect effect;
 	struct list place, queue;

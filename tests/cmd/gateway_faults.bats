@@ -94,16 +94,6 @@ load gateway
 	eventually post 200 cell/c/get '' '{"value":"[12]"}'
 }
 
-@test "an incr whose time ends behind other updates of its key is refused as busy" {
-	daemon 'map m'
-	gateway g -W 1
-	eventually post 200 map/m/incr '{"key":"n"}'
-	kill -STOP "$pid_daemon"
-	curl -sZ --parallel-immediate --unix-socket g -d '{"key":"n"}' 'localhost/v1/map/m/incr#[1-8]' >replies
-	kill -CONT "$pid_daemon"
-	grep -q '"busy".*other updates.*"applied":"no"' replies
-}
-
 @test "a write that a full disk holds up names that cause" {
 	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
 	mkdir small

@@ -58,8 +58,6 @@ static bool encode(const struct api_request *request, enum type type, struct buf
 		return true;
 	is_valid = api_operands_read(request, &shape, &operands, error);
 	ASSERT(!is_valid || verb_takes(request->verb, operands.call.count));
-	if (is_valid && request->verb->next)
-		(void)request->verb->next(&operands.call, NULL, out, operands.call.problem);
 	while (is_valid && verb_next(&operands.call, out))
 		buffer_clear(out);
 	api_operands_fini(&operands);

@@ -294,9 +294,3 @@ bool api_request_waits(const struct api_request *request)
 {
 	return request->action == API_DO_WATCH || request->member[API_WAIT].number > 0;
 }
-
-bool api_request_needs_snapshot(const struct api_request *request)
-{
-	return request->action == API_DO_LIST || request->action == API_DO_LIST_JOBS ||
-		(!request->writes && request->member[API_KEYS].number + request->member[API_INDEXES].number > 1);
-}

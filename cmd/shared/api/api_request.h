@@ -51,6 +51,5 @@ void api_request_fini(struct api_request *request);
 struct api_need api_request_need(const struct api_request *request); /* of a token, and of the gateway's certificate */
 bool api_request_manages(const struct api_request *request); /* `create`, `edit` or `destroy` */
 bool api_request_waits(const struct api_request *request); /* a watch, or a request with `wait` */
-bool api_request_needs_snapshot(const struct api_request *request); /* a list, or a `get` of several entries */
 
 #endif

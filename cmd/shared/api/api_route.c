@@ -218,7 +218,7 @@ static void list_routes(unsigned kind, struct api_route out[ROUTES_MAX])
 	size_t count = 0;
 
 	while (kind < COLLECTION_KINDS && (verb = verb_list(kind, count)) != NULL) {
-		enum api_action action = verb_is_list(verb) ? API_DO_LIST : verb->next ? API_DO_UPDATE : API_DO_VERB;
+		enum api_action action = verb_is_list(verb) ? API_DO_LIST : API_DO_VERB;
 
 		out[count++] = (struct api_route){verb->row.name, action, answer_of(kind, verb), form_of(verb), NULL, verb};
 		ASSERT(count < ROUTES_MAX);

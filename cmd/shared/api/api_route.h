@@ -17,7 +17,6 @@
 enum api_action {
 	API_DO_VERB, /* a verb of verbs.h, unless another action applies */
 	API_DO_LIST,
-	API_DO_UPDATE,
 	API_DO_LIST_JOBS, /* `ls` or `len` of jobs that are not ready */
 	API_DO_BATCH, /* `retry`, or a removal by prefix */
 	API_DO_TXN,

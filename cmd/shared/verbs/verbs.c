@@ -3,7 +3,6 @@
  */
 #include "cmd/shared/verbs/verbs_internal.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,6 +15,8 @@
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/vec_wire.h"
+
+#define LOOKUPS_SIZE_MAX (64u * 1024)   /* bytes of a batch with more than one lookup */
 
 /* ---- requests that need more than operands ---- */
 
@@ -100,6 +101,10 @@ bool verb_fall_back(struct verb_call *call)
 		call->omits_status = true;
 		return true;
 	}
+	if (verb_is_increment(call->verb) && call->increment_step == INCREMENT_NONE) {
+		call->increment_step = INCREMENT_READ;
+		return true;
+	}
 	if (!compares_job(call) || call->push_step != PUSH_STEP_NONE)
 		return false;
 	call->push_step = PUSH_STEP_IF_ABSENT;
@@ -144,51 +149,6 @@ void verb_encode_range(const struct verb_call *call, struct buffer *out)
 	pqueue_remove_range(out, &range);
 }
 
-/* ---- values that follow from others ---- */
-
-/*
- * Adds --by to a number. Whole numbers stay exact, and end at the bounds of their type; where there are none, at those of an i64. Only a
- * store of f64 or json knows others.
- */
-bool verb_next_sum(const struct verb_call *call, const struct bytes *before, struct buffer *after, char problem[VALUES_PROBLEM_SIZE])
-{
-	enum type type = call->shape->type[PART_VALUE], whole = type == TYPE_U64 ? TYPE_U64 : TYPE_I64;
-	struct bytes by = bytes_of_text(call->options->value ? call->options->value : "1");
-	struct buffer text = {0}, number = {0}, step = {0};
-	char sum[64] = "";
-
-	if (before)
-		type_print(type, *before, &text);
-	else
-		buffer_append(&text, bytes_of_text("0"));
-	if (type_from_text(TYPE_I64, by, &step) == OK && type_from_text(whole, buffer_bytes(&text), &number) == OK) {
-		int64_t signed_sum, more = type_get_i64(step.data);
-		uint64_t unsigned_sum;
-
-		if (whole == TYPE_U64 && !__builtin_add_overflow(type_get_u64(number.data), more, &unsigned_sum))
-			snprintf(sum, sizeof sum, "%" PRIu64, unsigned_sum);
-		else if (whole == TYPE_I64 && !__builtin_add_overflow(type_get_i64(number.data), more, &signed_sum))
-			snprintf(sum, sizeof sum, "%" PRId64, signed_sum);
-	} else if (type == TYPE_F64 || type == TYPE_JSON) {
-		buffer_clear(&number);
-		buffer_clear(&step);
-		if (type_from_text(TYPE_F64, buffer_bytes(&text), &number) == OK && type_from_text(TYPE_F64, by, &step) == OK)
-			snprintf(sum, sizeof sum, "%.17g", type_get_f64(number.data) + type_get_f64(step.data));
-	}
-	if (sum[0] == '\0' || values_parse(type, bytes_of_text(sum), after) != OK) {
-		char shown[VALUES_SHOWN_SIZE];
-
-		values_quote(buffer_bytes(&text), shown);
-		snprintf(problem, VALUES_PROBLEM_SIZE, "'%s' and '%s' do not add up to a number of type %s", shown, (const char *)by.data,
-			type_name(type));
-		sum[0] = '\0';
-	}
-	buffer_fini(&text);
-	buffer_fini(&number);
-	buffer_fini(&step);
-	return sum[0] != '\0';
-}
-
 /* ---- kinds of verbs ---- */
 
 bool verb_is_list(const struct verb *verb)
@@ -206,6 +166,11 @@ bool verb_is_push(const struct verb *verb)
 	return verb->other == verb_encode_push || verb->other == verb_encode_add;
 }
 
+bool verb_can_batch(const struct verb_call *call)
+{
+	return call->verb->repeats && !call->verb->writes && call->count > 1;
+}
+
 static bool uses_revisions(const struct verb_call *call)
 {
 	return call->options->revision.is_shown || call->options->revision.required;
@@ -215,6 +180,8 @@ uint64_t verb_capabilities(const struct verb_call *call)
 {
 	if (call->verb->bare == pqueue_pause || call->verb->bare == pqueue_resume || verb_reads_status(call))
 		return SKILL_V0_8;
+	if (verb_is_increment(call->verb))
+		return call->increment_step == INCREMENT_NONE ? SKILL_V0_8 : 0;
 	return compares_job(call) && call->push_step == PUSH_STEP_NONE ? SKILL_V0_8 : 0;
 }
 
@@ -287,8 +254,7 @@ bool verb_check_prefix(const struct collection_shape *shape, struct bytes prefix
 	return false;
 }
 
-/* Reads the operands of the next request. Returns false if one is invalid. */
-static bool read_operands(struct verb_call *call)
+bool verb_read_operands(struct verb_call *call)
 {
 	const struct verb *verb = call->verb;
 	const struct verb_options *options = call->options;
@@ -389,6 +355,26 @@ static void encode(const struct verb_call *call, struct buffer *out)
 		verb->other(call, out);
 }
 
+/* The first operand has been read. The batch ends before an invalid one, which is reported when its turn comes. */
+static void encode_lookups(struct verb_call *call, struct buffer *out)
+{
+	struct buffer lookups = {0}, one = {0};
+	size_t first = call->asked;
+
+	do {
+		buffer_clear(&one);
+		encode(call, &one);
+		if (lookups.size > 0 && lookups.size + one.size > LOOKUPS_SIZE_MAX)
+			break;
+		sequence_put(&lookups, buffer_bytes(&one));
+	} while (++call->asked < call->count && call->asked - first < EXPORT_LOOKUPS_MAX && verb_read_operands(call));
+	export_lookups(out, buffer_bytes(&lookups));
+	call->asked = first;
+	call->problem[0] = '\0';
+	buffer_fini(&lookups);
+	buffer_fini(&one);
+}
+
 bool verb_next(struct verb_call *call, struct buffer *request)
 {
 	size_t requests = call->verb->repeats && !call->verb->writes ? call->count : 1;
@@ -397,7 +383,7 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 		value_query(call->shape, buffer_bytes(&call->part[PART_KEY]), request);
 		return true;
 	}
-	if (call->respelling == RESPELLING_REPEATS || (call->push_step != PUSH_STEP_NONE && call->asked > 0 && !call->ended)) {
+	if (verb_is_midway(call) && call->asked > 0 && !call->ended) {
 		call->respelling = RESPELLING_NONE;
 		encode(call, request);
 		return true;
@@ -405,14 +391,13 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 	if (call->ended || (!call->pages.resumes && call->asked == requests))
 		return false;
 	call->problem[0] = '\0';
-	if (call->verb->next) {
-		snprintf(call->problem, sizeof call->problem, "'%s' works only as a subcommand", call->verb->row.name);
+	if (!call->pages.resumes && !verb_read_operands(call)) {
 		call->ended = true;
 		return false;
 	}
-	if (!call->pages.resumes && !read_operands(call)) {
-		call->ended = true;
-		return false;
+	if (call->batches) {
+		encode_lookups(call, request);
+		return true;
 	}
 	if (call->asked == 0)
 		call->pages = (struct collection_pages){.shape = call->shape, .prefix = prefix_of(call),
@@ -426,12 +411,13 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 
 bool verb_proposes(const struct verb_call *call)
 {
-	return call->verb->writes && call->respelling != RESPELLING_READS && call->push_step != PUSH_STEP_READ;
+	return call->verb->writes && call->respelling != RESPELLING_READS && call->push_step != PUSH_STEP_READ &&
+		call->increment_step != INCREMENT_READ;
 }
 
 bool verb_is_midway(const struct verb_call *call)
 {
-	return call->respelling != RESPELLING_NONE || call->push_step != PUSH_STEP_NONE;
+	return call->respelling != RESPELLING_NONE || call->push_step != PUSH_STEP_NONE || call->increment_step != INCREMENT_NONE;
 }
 
 void verb_fini(struct verb_call *call)

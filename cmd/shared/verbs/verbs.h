@@ -115,11 +115,6 @@ struct verb {
 	void (*number)(struct buffer *out, uint64_t number);
 	void (*numbers)(struct buffer *out, uint64_t first, uint64_t second);
 	void (*other)(const struct verb_call *call, struct buffer *out);
-	/*
-	 * No request: appends the value that comes after the one of the key, both in stored form. It is shown, and stored if nobody
-	 * was faster; else the verb is asked again. before: NULL if there is none. false: problem says why there is no next one.
-	 */
-	bool (*next)(const struct verb_call *call, const struct bytes *before, struct buffer *after, char problem[VALUES_PROBLEM_SIZE]);
 };
 
 const struct verb *verb_table(enum collection_kind kind);   /* all verbs; ends with a row without a name */
@@ -130,6 +125,9 @@ const struct verb *verb_list(enum collection_kind kind, size_t n);
 #define VERB_OPERANDS_MAX 3
 #define VERB_NO_NEW_KEYS "add cannot generate keys of type bool; use push"
 
+/* The next request of an `incr` that uses those of 0.7. */
+enum increment_step { INCREMENT_NONE, INCREMENT_READ, INCREMENT_CREATE, INCREMENT_REPLACE };
+
 struct verb_call {
 	/* Filled in by the caller; borrowed. */
 	const struct collection_shape *shape;
@@ -138,6 +136,7 @@ struct verb_call {
 	char *const *operand;
 	const size_t *operand_size;  /* for operands that may contain NUL; NULL: none does */
 	size_t count;
+	bool batches;                /* a `get` of several entries may use export_lookups; see verb_can_batch */
 
 	/* Operands of the current request, in stored form. */
 	struct buffer part[PARTS];
@@ -152,10 +151,11 @@ struct verb_call {
 	/* After a cas has failed: it reads a value that the result left out, or repeats with the spelling of result_respells. */
 	enum { RESPELLING_NONE, RESPELLING_READS, RESPELLING_REPEATS } respelling;
 	enum push_step push_step;    /* after verb_fall_back */
+	enum increment_step increment_step;   /* likewise */
 	bool omits_status;           /* likewise: `get` of a pqueue reads only the entry */
 	enum outcome outcome;        /* of the last answer, or of a push that took several requests */
 	uint64_t revision;           /* in the last answer; 0: none */
-	size_t asked;                /* how many requests were made */
+	size_t asked;                /* how many requests were made; with `batches`, how many lookups were answered */
 	struct collection_pages pages;   /* of a list */
 
 	/* Tells the user what is wrong: after verb_next with an operand, after verb_answer with the command. */
@@ -169,6 +169,8 @@ bool verb_is_list(const struct verb *verb);
 /* Returns whether the request can have this option of the command line. option: its long name, without dashes. */
 bool verb_has_option(const struct verb *verb, const char *option);
 bool verb_is_swap(const struct verb *verb);   /* cas */
+bool verb_is_increment(const struct verb *verb);
+bool verb_can_batch(const struct verb_call *call);   /* whether it reads several entries. Batches need SKILL_V0_8 */
 /* Returns whether the verb pushes or adds a job to a pqueue. */
 bool verb_is_push(const struct verb *verb);
 /* Returns the conditions (collections/pqueue_intake.h) of `add`. `push` and `load` may have one more. */
@@ -192,8 +194,7 @@ bool verb_proposes(const struct verb_call *call);   /* whether that request is a
 bool verb_is_midway(const struct verb_call *call);  /* whether a write needs another request before its outcome is known */
 /* Appends what is to be printed. Returns the exit status so far; if that is neither yes nor no, call->problem says why. */
 int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output);
-/* Appends a value as the options want it shown. */
-void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output);
+const char *verb_problem_word(const struct verb_call *call);   /* the error word for that problem */
 /* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
 /* Returns the message if a list in this form cannot print the entry exactly, or NULL. */

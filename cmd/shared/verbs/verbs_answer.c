@@ -14,6 +14,7 @@
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/entries/entry_line.h"
+#include "stores/collections/sequence.h"
 
 #define MASK(part) (1u << (part))
 
@@ -134,11 +135,6 @@ static void show_value(const struct verb_call *call, struct bytes value, uint64_
 		shown.part[PART_KEY] = buffer_bytes(&call->part[PART_KEY]);
 	}
 	show(call, &shown, out);
-}
-
-void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output)
-{
-	show_value(call, value, 0, output);
 }
 
 static unsigned stored_mask(enum collection_kind kind)
@@ -345,6 +341,10 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 		return result->outcome == OUTCOME_FULL ? EXIT_NO : refuse(call, result);
 	if (verb_is_push(call->verb))
 		return EXIT_NO;
+	if (verb_is_increment(call->verb)) {
+		verb_explain_increment(call, result);
+		return EXIT_DATA;
+	}
 	if (call->options->from && respell(call, result))
 		return EXIT_YES;
 	if (result->left_out && result->revision != 0)
@@ -366,7 +366,7 @@ static bool step_push(struct verb_call *call, struct result *result)
 	return call->push_step != PUSH_STEP_NONE;
 }
 
-int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output)
+static int answer_one(struct verb_call *call, struct bytes answer, struct buffer *output)
 {
 	struct result result;
 	struct pqueue_report added;
@@ -378,6 +378,10 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 	if (result_decode(answer, &result) != OK)
 		return nonsense(call);
 	if (call->push_step != PUSH_STEP_NONE && step_push(call, &result))
+		return EXIT_YES;
+	if (call->increment_step != INCREMENT_NONE)
+		call->increment_step = verb_step_increment(call, &result);
+	if (call->increment_step != INCREMENT_NONE)
 		return EXIT_YES;
 	call->outcome = result.outcome;
 	call->revision = result.revision;
@@ -416,4 +420,36 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 	if (!is_shown || result.left_out)
 		return nonsense(call);
 	return call->problem[0] != '\0' ? EXIT_DATA : EXIT_YES;
+}
+
+static int answer_lookups(struct verb_call *call, struct bytes answer, struct buffer *output)
+{
+	struct result all;
+	struct bytes one;
+	int status = EXIT_YES;
+
+	if (result_decode(answer, &all) != OK || all.outcome != OUTCOME_DONE || all.values != 1)
+		return nonsense(call);
+	do {
+		if (call->asked == call->count || !sequence_next(&all.value[0], &one) || !verb_read_operands(call))
+			return nonsense(call);
+		call->asked++;
+		int last = answer_one(call, one, output);
+
+		if (last != EXIT_YES && last != EXIT_NO)
+			return last;
+		status = last == EXIT_NO ? last : status;
+	} while (all.value[0].size > 0);
+	call->outcome = status == EXIT_NO ? OUTCOME_NOTHING : OUTCOME_DONE;
+	return status;
+}
+
+int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output)
+{
+	return call->batches ? answer_lookups(call, answer, output) : answer_one(call, answer, output);
+}
+
+const char *verb_problem_word(const struct verb_call *call)
+{
+	return verb_is_increment(call->verb) && call->outcome == OUTCOME_MISMATCH ? "value" : "refused";
 }

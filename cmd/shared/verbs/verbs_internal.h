@@ -7,11 +7,14 @@
 typedef void verb_encoder(const struct verb_call *call, struct buffer *out);
 
 verb_encoder verb_encode_list, verb_encode_swap, verb_encode_insert, verb_encode_push, verb_encode_add, verb_encode_take,
-	verb_encode_range, verb_encode_job;
+	verb_encode_range, verb_encode_job, verb_encode_increment;
 
 bool verb_reads_status(const struct verb_call *call);   /* whether the request is pqueue_get_status */
-bool verb_next_sum(const struct verb_call *call, const struct bytes *before, struct buffer *after,
-	char problem[VALUES_PROBLEM_SIZE]);
+/* Reads the operands of the next request or lookup. Returns false, with call->problem, if one is invalid. */
+bool verb_read_operands(struct verb_call *call);
+/* Returns the step after this result. With INCREMENT_NONE, *result becomes that of map_increment, and may borrow from the call. */
+enum increment_step verb_step_increment(struct verb_call *call, struct result *result);
+void verb_explain_increment(struct verb_call *call, const struct result *result); /* sets call->problem after a MISMATCH */
 struct stepped_push verb_stepped_push(const struct verb_call *call); /* borrows from the call */
 
 #endif

@@ -314,7 +314,7 @@ static uint64_t needs(const void *self, struct bytes command)
 	if (in.failed || op < JOB_STAMP)
 		return 0;
 	if (revision_command(op) != NULL)
-		return SKILL_GATE;
+		return revision_command_needs(command);
 	if ((op >= JOB_GOVERNED && op <= JOB_SETTLE) || op == JOB_EXCHANGE)
 		return SKILL_V0_8;
 	return (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
@@ -441,9 +441,9 @@ static enum error query(const void *self, struct bytes encoded, struct buffer *a
 
 	cbor_init_list(&in, encoded, SIZE_MAX);
 	op = cbor_uint(&in);
-	if (in.failed || op >= collection->kind->query_count)
+	if (in.failed || (op >= collection->kind->query_count && op != QUERY_LOOKUPS))
 		return ERROR_MALFORMED;
-	collection->kind->queries[op](collection, &in, answer);
+	(op == QUERY_LOOKUPS ? query_lookups : collection->kind->queries[op])(collection, &in, answer);
 	ASSERT((answer->size > before) == (cbor_end(&in) == OK));
 	return cbor_end(&in);
 }

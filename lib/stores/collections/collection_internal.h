@@ -36,6 +36,7 @@ enum job_op {   /* of pqueue */
 	JOB_EXCHANGE = 80   /* 64 to 79 are for maps */
 };
 enum revision_op { REVISION_STAMP = 64, REVISION_TRANSACTION };   /* of map */
+enum { MAP_INCREMENT = 66 };
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
 	VEC_CLEAR
@@ -185,6 +186,10 @@ struct page page_new(const struct collection *self, uint64_t limit);   /* 0: as 
 bool page_add(struct page *page, const struct parts *parts);     /* false: the page is full; nothing was added */
 void page_answer(struct page *page, bool more, struct buffer *answer);   /* answers with the page and frees it */
 
+/* In export.c: the query of export_lookups, which every kind answers. */
+enum { QUERY_LOOKUPS = 34 };
+query_function query_lookups;
+
 /* --- for content --- */
 
 /* Returns whether two values are one: json texts may write their numbers in different ways. */
@@ -245,7 +250,8 @@ struct id gated_hash(const void *self);
 uint64_t revision_of(const struct collection *self, const struct tree_entry *entry);   /* 0 for NULL */
 uint64_t revision_assign(struct collection *self);   /* for a key that the current command writes; 0: not enabled */
 void revision_enable(struct collection *self);
-command_function *revision_command(uint64_t op);     /* NULL: not one of enum revision_op */
+command_function *revision_command(uint64_t op);     /* NULL: neither one of enum revision_op nor MAP_INCREMENT */
+uint64_t revision_command_needs(struct bytes command);   /* the capabilities for one of those */
 MUST_CHECK enum error revision_prepare(const void *self, const struct state_proposer *proposer, struct bytes command,
 	struct buffer *out);
 void revision_prerequisite(const void *self, struct bytes query, struct buffer *command);

@@ -8,6 +8,7 @@
 #include "core/base/minmax.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
+#include "stores/values/sum.h"
 
 /* Bytes: the header, a share of a half-full leaf, and the same again, because writes during a snapshot may copy every leaf. */
 #define ENTRY_OVERHEAD 96
@@ -109,6 +110,21 @@ static uint64_t of_swap(struct estimate *estimate)
 	struct parts parts = parts_of_pair(key, call_optional(&estimate->in, &is_present));
 
 	return is_present ? of_entry(estimate, &parts) : 0;
+}
+
+static uint64_t of_increment(struct estimate *estimate)
+{
+	struct bytes key = cbor_bytes(&estimate->in), by = cbor_bytes(&estimate->in);
+	const struct tree_entry *old = replaced_by(estimate, key);
+	struct bytes before = old ? tree_entry_value(old) : bytes_of(NULL, 0);
+	struct buffer sum = {0};
+
+	(void)sum_add(estimate->self->shape.type[PART_VALUE], old ? &before : NULL, by, &sum);
+	struct parts parts = parts_of_pair(key, buffer_bytes(&sum));
+	uint64_t growth = of_entry(estimate, &parts);
+
+	buffer_fini(&sum);
+	return growth;
 }
 
 /* What the steps delete or shorten. Only the last change of each key counts. */
@@ -225,6 +241,8 @@ static uint64_t of_command(struct estimate *estimate, uint64_t op, size_t size)
 		return size;
 	case STAGING_COMMIT: /* short entries take far more than their part, so the store may be above its limit by now */
 		return staging_size(estimate->self->staging) > 0;
+	case MAP_INCREMENT:
+		return estimate->self->kind == &map_kind ? of_increment(estimate) : 0;
 	case REVISION_TRANSACTION:
 		estimate->has_ttl = cbor_uint(&estimate->in) > 0;
 		return of_transaction(estimate);

@@ -31,6 +31,11 @@ void export_with_states(struct buffer *out, struct bytes list)
 	command_with_bytes(out, EXPORT_STATES, list);
 }
 
+void export_lookups(struct buffer *out, struct bytes lookups)
+{
+	command_with_bytes(out, QUERY_LOOKUPS, lookups);
+}
+
 void export_items(struct buffer *out, uint64_t offset)
 {
 	command_head(out, EXPORT_ITEMS, 1);
@@ -149,6 +154,51 @@ static enum error read_states(struct view *view, struct cbor *in, struct buffer 
 	return error;
 }
 
+/* ---- lookups ---- */
+
+static bool is_lookup(const struct collection *self, uint64_t op)
+{
+	_Static_assert(KEYED_GET == (int)VEC_GET && KEYED_GET == (int)PQUEUE_GET, "all kinds number their get alike");
+	return (op == KEYED_GET && !self->kind->single) || (op == KEYED_REVISION && self->kind == &map_kind) ||
+		(op == PQUEUE_STATUS && self->kind == &pqueue_kind);
+}
+
+static bool look_up(const struct collection *self, struct bytes query, struct buffer *result)
+{
+	struct cbor in;
+	uint64_t op = command_open(&in, query);
+
+	if (!is_lookup(self, op))
+		return false;
+	buffer_clear(result);
+	self->kind->queries[op](self, &in, result);
+	return cbor_end(&in) == OK;
+}
+
+void query_lookups(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	struct bytes rest = cbor_bytes(in), query;
+	struct page page = page_new(self, EXPORT_LOOKUPS_MAX);
+	struct buffer result = {0};
+	bool is_full = false;
+
+	while (!is_full && cbor_end(in) == OK && (rest.size > 0 || page.entries.size == 0)) {
+		if (sequence_next(&rest, &query) && look_up(self, query, &result)) {
+			struct parts parts = parts_of_value(buffer_bytes(&result));
+
+			is_full = !page_add(&page, &parts);
+		} else {
+			cbor_fail(in);
+		}
+	}
+	struct result all = {.outcome = OUTCOME_DONE, .count = is_full, .value = {buffer_bytes(&page.entries)}, .values = 1};
+
+	if (cbor_end(in) == OK)
+		result_put(answer, &all, SIZE_MAX); /* one result can fill COLLECTION_ANSWER_MAX */
+	buffer_fini(&page.entries);
+	buffer_fini(&result);
+}
+
 /* ---- items ---- */
 
 /* A part is a range of bytes, because one item can exceed an answer. */
@@ -184,9 +234,7 @@ static bool has_next_page(const struct collection *self, uint64_t op, struct byt
 {
 	struct result result;
 
-	_Static_assert(KEYED_GET == (int)VEC_GET && KEYED_GET == (int)PQUEUE_GET, "all kinds number their get alike");
-	if ((op == KEYED_GET && !self->kind->single) || (op == KEYED_REVISION && self->kind == &map_kind) ||
-		(op == PQUEUE_STATUS && self->kind == &pqueue_kind))
+	if (is_lookup(self, op) || op == QUERY_LOOKUPS)
 		return true; /* the client may read further entries of this version */
 	if (op == EXPORT_STATES && self->shape.kind == COLLECTION_PQUEUE)
 		return true;

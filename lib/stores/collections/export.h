@@ -1,7 +1,7 @@
 /*
  * export.h - reads a collection in several requests that all see one version: snapshot reads (`read` in state/state.h).
  *
- * A snapshot answers every query of its kind, and the two below. It is released after the last page of a list, so a list of one
+ * A snapshot answers every query of its kind, and those below. It is released after the last page of a list, so a list of one
  * page keeps nothing.
  */
 #ifndef COLLECTIONS_EXPORT_H
@@ -31,6 +31,15 @@ struct entry_state {
 void export_with_states(struct buffer *out, struct bytes list);
 /* Takes the next state from that second value. Returns false if it is malformed. */
 bool export_next_state(struct bytes *rest, struct entry_state *out);
+
+#define EXPORT_LOOKUPS_MAX 4096 /* that one result answers */
+
+/*
+ * Reads many entries at one version, with or without a snapshot. lookups: a sequence of queries for one entry each, such as
+ * map_get. DONE with one value: a sequence of the results of the first lookups, as many as fit, but at least one. count: 1 if
+ * some are left. The member needs SKILL_V0_8.
+ */
+void export_lookups(struct buffer *out, struct bytes lookups);
 
 #define EXPORT_PART_MAX (512u << 10)   /* bytes */
 

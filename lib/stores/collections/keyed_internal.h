@@ -15,6 +15,7 @@ void keyed_put_many(struct call *call);      /* count: keys that were new */
 void keyed_remove(struct call *call);
 void keyed_remove_many(struct call *call);   /* count: keys that were present */
 void map_apply_revised(struct call *call);   /* REVISION_TRANSACTION */
+void map_apply_increment(struct call *call);
 
 extern command_function *const keyed_hold_commands[HOLD_OPS_END - HOLD_PUT];
 extern query_function *const keyed_queries[KEYED_REVISION + 1];

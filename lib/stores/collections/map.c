@@ -4,6 +4,7 @@
 #include "stores/collections/keyed_internal.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
+#include "stores/values/sum.h"
 
 static void put(struct call *call)
 {
@@ -62,6 +63,38 @@ static void compare_and_swap(struct call *call)
 		(entry == NULL || collection_same_value(call->self, tree_entry_value(entry), swap.expected)))
 		result = (struct result){.outcome = OUTCOME_DONE, .count = carry_out(call, &swap, entry != NULL)};
 	call_answer(call, &result);
+}
+
+static void put_sum(struct call *call, struct bytes key, struct bytes sum)
+{
+	struct parts parts = parts_of_pair(key, sum);
+	struct tree_entry *old;
+
+	if (!call_accepts(call, &parts))
+		return;
+	call->keeps_lifetime = true;
+	keyed_put(call, &parts, &old);
+	tree_entry_drop(old);
+	call_found(call, 1, sum);
+}
+
+void map_apply_increment(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in), by = cbor_bytes(&call->in), before = {0};
+	struct parts parts = parts_of_key(key);
+	struct buffer sum = {0};
+	const struct tree_entry *entry;
+
+	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
+		return;
+	entry = tree_get(&call->self->tree, key);
+	if (entry != NULL)
+		before = tree_entry_value(entry);
+	if (sum_add(call->self->shape.type[PART_VALUE], entry != NULL ? &before : NULL, by, &sum))
+		put_sum(call, key, buffer_bytes(&sum));
+	else
+		call_answer(call, &(struct result){.outcome = OUTCOME_MISMATCH, .value = {before}, .values = entry != NULL});
+	buffer_fini(&sum);
 }
 
 /* ---- transactions ---- */

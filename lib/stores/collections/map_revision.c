@@ -12,6 +12,7 @@
 #include "stores/collections/keyed_internal.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/pqueue_stamp.h"
+#include "stores/collections/sequence.h"
 
 #define REVISION_MIN ((uint64_t)PQUEUE_WALL_MIN * PQUEUE_SERIALS_PER_MSEC)
 
@@ -57,7 +58,21 @@ static void apply_stamped(struct call *call)
 
 command_function *revision_command(uint64_t op)
 {
+	if (op == MAP_INCREMENT)
+		return map_apply_increment;
 	return op == REVISION_STAMP ? apply_stamped : op == REVISION_TRANSACTION ? map_apply_revised : NULL;
+}
+
+uint64_t revision_command_needs(struct bytes command)
+{
+	struct cbor in;
+	uint64_t op = command_open(&in, command);
+
+	if (op == REVISION_STAMP) {
+		(void)cbor_uint(&in);
+		op = command_open(&in, cbor_bytes(&in));
+	}
+	return SKILL_GATE | (op == MAP_INCREMENT ? SKILL_V0_8 : 0);
 }
 
 /* ---- the operations of the state ---- */
@@ -79,6 +94,11 @@ static bool reads_revisions(struct bytes query)
 	struct cbor in;
 	uint64_t op = command_open(&in, query);
 
+	if (op == QUERY_LOOKUPS) {
+		for (struct bytes rest = cbor_bytes(&in), one; sequence_next(&rest, &one);)
+			if (command_open(&in, one) == KEYED_REVISION)
+				return true;
+	}
 	if (op != KEYED_LIST)
 		return op == KEYED_REVISION;
 	for (int i = 0; i < 3; i++)

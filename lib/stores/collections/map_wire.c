@@ -39,6 +39,13 @@ void map_cas(struct buffer *out, const struct map_swap *swap)
 	command_optional(out, swap->has_replacement, swap->replacement);
 }
 
+void map_increment(struct buffer *out, struct bytes key, struct bytes by)
+{
+	command_head(out, MAP_INCREMENT, 2);
+	cbor_put_bytes(out, key);
+	cbor_put_bytes(out, by);
+}
+
 /* A step is a string of the kind and the key, and one of the value if it has one. */
 static bool has_value(enum map_step_kind kind)
 {

@@ -31,6 +31,11 @@ struct map_swap {
 };
 /* DONE: the entry was as expected; count is 1 unless it was absent and stays so. MISMATCH: with the present value, if any. */
 void map_cas(struct buffer *out, const struct map_swap *swap);
+/*
+ * Adds a number, given as text, as values/sum.h does. The key keeps its TTL or lease. DONE with the sum. MISMATCH: there is no
+ * sum; with the present value, if any. Needs SKILL_V0_8.
+ */
+void map_increment(struct buffer *out, struct bytes key, struct bytes by);
 
 /* One line of a transaction. */
 enum map_step_kind {

@@ -3,6 +3,7 @@
 # shellcheck disable=SC2154 # the helpers set pid_a and stderr
 load ../helper
 load ../collections
+load ../gateway
 
 # meanwhile COMMAND...: copies stdin, and runs the command after the first line, while the writer is blocked
 meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null && cat; }
@@ -164,4 +165,59 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	run -1 mosaik-pqueue take q --attempts 1 -- false
 	run -65 mosaik-pqueue ls q --failed -o value
 	run -64 mosaik-pqueue push q 1 key - -0 < <(printf 'a\0b\0')
+}
+
+@test "a get of many keys keeps their order, whatever their values add up to" {
+	set -o pipefail
+	replicas map m a
+	gateway g
+	seq -f '%0300g' 9000 | paste <(seq 9000) - | mosaik-map load m
+	head -c $((1048512 - 7)) /dev/zero | tr '\0' x | mosaik-map put m largest -
+	mapfile -t keys < <(seq 9000 -1 1)
+	mosaik-map get m "${keys[@]}" | cmp - <(seq -f '%0300g' 9000 -1 1)
+	[ "$(mosaik-map get m 1 largest 2 largest | wc -c)" = $((2 * 301 + 2 * 1048506)) ]
+	run -1 mosaik-map get m 2 missing 1 -o key
+	[ "$output" = $'2\n1' ]
+	[ "$(mosaik-map get m 2 1 -o revision | uniq)" = "$(mosaik-map get m 1 -o revision)" ]
+	post 200 map/m/get "$(seq 9000 -1 1 | jq -Rnc '{keys: [inputs]}')"
+	jq -r .key <<<"$reply" | cmp - <(seq 9000 -1 1)
+	post 404 map/m/get "$(seq 0 9000 | jq -Rnc '{keys: [inputs]}')"
+	[ "$(jq '.found | length' <<<"$reply")" = 9000 ]
+}
+
+# fill FIRST LAST: stores values of 100 kB under these keys.
+fill() { seq -f "%04g	$(head -c 100000 /dev/zero | tr '\0' x)" "$1" "$2" | mosaik-map load m -W "$(scaled 120)"; }
+
+@test "watch --initial does not hold the map in memory, and reports the writes during the listing after it" {
+	replicas map m a
+	gateway g
+	fill 1 1000
+	mkfifo pipe
+	background sh -c 'exec "$@" >pipe' - mosaik-map watch m --initial -o op,key,last
+	watcher=$pid
+	meanwhile mosaik-map del m 1000 <pipe >out 3>&- &
+	eventually grep -q remove out
+	cmp out <(seq -f $'put\t%04g\tfalse' 999 && printf '%s\t1000\ttrue\n' put remove)
+	[ -n "$SANITIZED" ] || (($(resident_kib "$watcher") < 64 << 10))
+	post_later map/m/watch '{"initial":true}' >listed
+	eventually sh -c 'tail -n 1 listed | grep -q ready'
+	[ "$(grep -c '"op":"put"' listed)" = 999 ]
+	[ -n "$SANITIZED" ] || (($(resident_kib "$pid_g") < 64 << 10))
+}
+
+@test "watch --initial reports a reset if it loses its snapshot, and lists the entries again" {
+	replicas map m a -- --data data -i a.key
+	fill 1 250
+	mkfifo pipe
+	background sh -c 'exec "$@" >pipe' - mosaik-map watch m --initial -o op,key,value
+	watcher=$pid
+	exec 8<pipe
+	read -r -u 8
+	kill -STOP "$watcher"
+	kill "$pid_a" && status_of "$pid_a"
+	replicas map m a -- --data data -i a.key
+	mosaik-map del m 0001
+	kill -CONT "$watcher"
+	sed 's/\tx*$//; /0250/q' <&8 >out
+	sed '1,/^reset/d' out | cmp - <(seq -f $'put\t%04g' 2 250)
 }

@@ -223,6 +223,7 @@ static const struct {
 	{COLLECTION_PQUEUE, "dismiss"},
 	{COLLECTION_PQUEUE, "pause"},
 	{COLLECTION_PQUEUE, "resume"},
+	{COLLECTION_MAP, "incr a"},
 };
 
 static bool is_covered(enum collection_kind kind, const char *verb)
@@ -242,7 +243,7 @@ static void every_verb_has_a_row(void **state)
 	(void)state;
 	for (unsigned kind = 0; kind < COLLECTION_KINDS; kind++)
 		for (size_t i = 0; (verb = verb_list(kind, i)) != NULL; i++)
-			if (!verb->next && !is_covered(kind, verb->row.name))
+			if (!is_covered(kind, verb->row.name))
 				fail_msg("lines[] lacks %s %s", collection_kind_name(kind), verb->row.name);
 }
 

@@ -163,6 +163,8 @@ static const struct spoken spoken_requests[] = {
 		"81183c"},
 	{"pqueue resume", 0,
 		"81183d"},
+	{"map incr a", 0,
+		"83184241614131"},
 	{"map pages", 0,
 		"850340f60006"},
 	{"map pages", 1,

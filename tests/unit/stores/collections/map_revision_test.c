@@ -234,6 +234,18 @@ static void only_equal_numbers_are_respelled(void **state)
 	}
 }
 
+static void an_increment_assigns_a_revision_and_is_gated_under_its_stamp(void **state)
+{
+	struct replicas *r = *state;
+
+	assert_int_equal(revision(r, "a"), BASE);
+	map_increment(&r->command, T("n"), T("1"));
+	stamp(r, WALL + 1);
+	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_V0_8);
+	assert_int_equal(replicas_do(r), OUTCOME_DONE);
+	assert_int_equal(revision(r, "n"), BASE + 1000);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -244,6 +256,7 @@ int main(void)
 		TEST(the_hash_covers_the_revision_of_each_key),
 		TEST(a_backup_has_no_revisions_and_a_restore_assigns_new_ones),
 		TEST(the_largest_entry_fits_with_its_revision),
+		TEST(an_increment_assigns_a_revision_and_is_gated_under_its_stamp),
 		cmocka_unit_test(only_equal_numbers_are_respelled),
 	};
 

@@ -287,6 +287,18 @@ static const struct spoken spoken_commands[] = {
 		"795820ff8e2bab3b26e0c127002127905539b47eb421de85d554e15f55a446459b52b41842f519012d456f74686572"},
 	{"pqueue settle", 1,
 		"83000181420100"},
+	{"map increment", 0,
+		"831842436b6579422d32"},
+	{"map increment", 1,
+		"83000181422d32"},
+	{"map increment without a sum", 0,
+		"831842436b657943302e35"},
+	{"map increment without a sum", 1,
+		"83020081422d32"},
+	{"lookups", 0,
+		"82182250468200436b6579488200456f74686572"},
+	{"lookups", 1,
+		"830000814d4783000181422d324483010080"},
 };
 
 #endif

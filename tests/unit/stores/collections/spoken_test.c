@@ -7,6 +7,7 @@
 #include "stores/collections/cell_wire.h"
 #include "stores/collections/change.h"
 #include "stores/collections/collection.h"
+#include "stores/collections/export.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/once_wire.h"
@@ -418,6 +419,26 @@ static void say_batches(struct bytes many)
 	queue.ops->free(queue.self);
 }
 
+static void say_increments_and_lookups(void)
+{
+	struct state map = collection_new(&(struct collection_shape){.kind = COLLECTION_MAP});
+	struct buffer lookups = {0};
+
+	map_increment(&said, KEY, bytes_of_text("-2"));
+	say_applied(&map, "map increment");
+	map_increment(&said, KEY, bytes_of_text("0.5"));
+	say_applied(&map, "map increment without a sum");
+	for (int i = 0; i < 2; i++) {
+		map_get(&said, i == 0 ? KEY : OTHER);
+		sequence_put(&lookups, buffer_bytes(&said));
+		buffer_clear(&said);
+	}
+	export_lookups(&said, buffer_bytes(&lookups));
+	say_answered(&map, "lookups");
+	buffer_fini(&lookups);
+	map.ops->free(map.self);
+}
+
 static void every_command_is_said_as_ever(void **state)
 {
 	struct buffer many = {0};
@@ -444,6 +465,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_compared_pushes();
 	say_governed();
 	say_batches(buffer_bytes(&many));
+	say_increments_and_lookups();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

@@ -1,0 +1,61 @@
+/*
+ * sum.c - see sum.h.
+ */
+#include "stores/values/sum.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "stores/values/document.h"
+
+#define SUM_TEXT_SIZE 32
+
+struct terms {
+	struct buffer first, second; /* in stored form */
+};
+
+static bool read_terms(struct terms *terms, enum type first_type, struct bytes first, struct bytes second)
+{
+	buffer_clear(&terms->first);
+	buffer_clear(&terms->second);
+	return type_from_text(first_type, first, &terms->first) == OK &&
+		type_from_text(first_type == TYPE_F64 ? TYPE_F64 : TYPE_I64, second, &terms->second) == OK;
+}
+
+/* Leaves `sum` unchanged if there is none. */
+static void add_texts(enum type type, struct bytes first, struct bytes second, char sum[SUM_TEXT_SIZE])
+{
+	struct terms terms = {{0}, {0}};
+	uint64_t unsigned_sum;
+	int64_t signed_sum;
+
+	if (read_terms(&terms, type == TYPE_U64 ? TYPE_U64 : TYPE_I64, first, second)) {
+		int64_t by = type_get_i64(terms.second.data);
+
+		if (type == TYPE_U64 && !__builtin_add_overflow(type_get_u64(terms.first.data), by, &unsigned_sum))
+			snprintf(sum, SUM_TEXT_SIZE, "%" PRIu64, unsigned_sum);
+		else if (type != TYPE_U64 && !__builtin_add_overflow(type_get_i64(terms.first.data), by, &signed_sum))
+			snprintf(sum, SUM_TEXT_SIZE, "%" PRId64, signed_sum);
+	} else if ((type == TYPE_F64 || type == TYPE_JSON) && read_terms(&terms, TYPE_F64, first, second)) {
+		snprintf(sum, SUM_TEXT_SIZE, "%.17g", type_get_f64(terms.first.data) + type_get_f64(terms.second.data));
+	}
+	buffer_fini(&terms.first);
+	buffer_fini(&terms.second);
+}
+
+bool sum_add(enum type type, const struct bytes *before, struct bytes by, struct buffer *out)
+{
+	char sum[SUM_TEXT_SIZE] = "";
+	struct buffer text = {0};
+	struct document_fault fault;
+
+	if (before)
+		type_print(type, *before, &text);
+	add_texts(type, before ? buffer_bytes(&text) : bytes_of_text("0"), by, sum);
+	buffer_fini(&text);
+	if (sum[0] == '\0')
+		return false;
+	if (type == TYPE_JSON)
+		return document_read(bytes_of_text(sum), DOCUMENT_AS_GIVEN, out, &fault);
+	return type_from_text(type, bytes_of_text(sum), out) == OK;
+}

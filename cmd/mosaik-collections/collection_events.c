@@ -3,6 +3,7 @@
  */
 #include "cmd/mosaik-collections/collection_events.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "core/base/list.h"
@@ -16,9 +17,10 @@
 struct event {
 	struct list place;
 	uint64_t version;
-	struct buffer change;        /* empty: a reset */
 	bool is_last;
 	char *cursor;                /* NULL: none */
+	size_t size;                 /* of the change; 0: a reset */
+	uint8_t change[];
 };
 
 struct collection_events {
@@ -56,8 +58,7 @@ static void drop_first(struct collection_events *events)
 	struct event *event = LIST_OF(events->queue.next, struct event, place);
 
 	list_remove(&event->place);
-	events->bytes -= event->change.size + sizeof *event;
-	buffer_fini(&event->change);
+	events->bytes -= event->size + sizeof *event;
 	memory_free(event->cursor);
 	memory_free(event);
 }
@@ -81,10 +82,12 @@ enum error events_add(struct collection_events *events, uint64_t version, struct
 
 	if (change.size > 0 && (change_decode(change, &decoded) != OK || !change_text_is_sound(&events->options.shape, &decoded)))
 		return ERROR_MALFORMED;
-	event = memory_new(sizeof *event);
+	event = memory_new(sizeof *event + change.size);
 	*event = (struct event){.version = version, .is_last = is_last, .cursor = cursor ? memory_copy_text(cursor) : NULL};
-	buffer_append(&event->change, change);
-	events->bytes += event->change.size + sizeof *event;
+	event->size = change.size;
+	if (change.size > 0)
+		memcpy(event->change, change.data, change.size);
+	events->bytes += event->size + sizeof *event;
 	list_append(&events->queue, &event->place);
 	return OK;
 }
@@ -105,7 +108,7 @@ static struct change_told first_of(const struct collection_events *events, struc
 	const struct event *event = LIST_OF(events->queue.next, struct event, place);
 	struct change_told told = {.version = event->version, .is_last = event->is_last, .cursor = event->cursor};
 
-	if (event->change.size > 0 && change_decode(buffer_bytes(&event->change), change) == OK)
+	if (event->size > 0 && change_decode(bytes_of(event->change, event->size), change) == OK)
 		told.change = change;
 	return told;
 }

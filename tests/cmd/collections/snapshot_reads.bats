@@ -205,6 +205,19 @@ fill() { seq -f "%04g	$(head -c 100000 /dev/zero | tr '\0' x)" "$1" "$2" | mosai
 	[ -n "$SANITIZED" ] || (($(resident_kib "$pid_g") < 64 << 10))
 }
 
+<<<<<<< Updated upstream
+=======
+@test "watch --initial needs no more memory for short entries" {
+	[ -z "$SANITIZED" ] || skip "measures memory"
+	replicas set s a
+	seq 500000 | mosaik-set load s -W "$(scaled 120)"
+	mkfifo unread
+	exec 8<>unread
+	ready mosaik-set watch s --initial >unread
+	(($(resident_kib "$pid") < 64 << 10))
+}
+
+>>>>>>> Stashed changes
 @test "watch --initial reports a reset if it loses its snapshot, and lists the entries again" {
 	replicas map m a -- --data data -i a.key
 	fill 1 250

@@ -205,8 +205,6 @@ fill() { seq -f "%04g	$(head -c 100000 /dev/zero | tr '\0' x)" "$1" "$2" | mosai
 	[ -n "$SANITIZED" ] || (($(resident_kib "$pid_g") < 64 << 10))
 }
 
-<<<<<<< Updated upstream
-=======
 @test "watch --initial needs no more memory for short entries" {
 	[ -z "$SANITIZED" ] || skip "measures memory"
 	replicas set s a
@@ -217,7 +215,6 @@ fill() { seq -f "%04g	$(head -c 100000 /dev/zero | tr '\0' x)" "$1" "$2" | mosai
 	(($(resident_kib "$pid") < 64 << 10))
 }
 
->>>>>>> Stashed changes
 @test "watch --initial reports a reset if it loses its snapshot, and lists the entries again" {
 	replicas map m a -- --data data -i a.key
 	fill 1 250

@@ -10,7 +10,8 @@
 #define COUNT 5 /* records in a batch */
 #define BATCHES_MAX 256
 
-static _Atomic size_t bytes_read;
+extern _Atomic size_t bytes_read; /* not static, because the fortified pread is also declared inline */
+_Atomic size_t bytes_read;
 
 ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
 {

@@ -8,6 +8,7 @@
 #include "consensus/member/group_memory.h"
 #include "core/base/minmax.h"
 #include "core/wire/cbor.h"
+#include "streams/replica/stream_query.h"
 #include "tests/sim/stream_sim.h"
 
 #define MB (UINT64_C(1) << 20)
@@ -17,6 +18,7 @@
 #define ALL_BYTES ((uint64_t)STREAMS * RECORDS * RECORD_SIZE)
 #define POOL (4 * MB)
 #define FIRST_TICKET (STREAM_REPLICA_TICKET + 1)
+#define QUERY_TICKET (FIRST_TICKET + RECORDS)
 #define SETTLE_WITHIN 60000 /* msec */
 
 enum slow_role { SLOW_LEADS, SLOW_LEADS_FOR_A_FOLLOWER, SLOW_FOLLOWS };
@@ -25,6 +27,7 @@ struct stream {
 	struct stream_world world; /* first, so that a host leads here */
 	struct stream_host *slow, *accepting; /* NULL: no leader yet */
 	uint64_t sent, confirmed; /* records */
+	struct range answered; /* by the last query */
 };
 
 static struct slow_process {
@@ -65,6 +68,8 @@ static void on_fact(struct stream_host *host, const struct group_fact *fact)
 {
 	struct stream *stream = (struct stream *)host->world;
 
+	if (fact->kind == GROUP_ANSWER && fact->ticket == QUERY_TICKET && fact->reason == OK)
+		stream->answered = stream_page_range(blob_bytes(fact->bytes));
 	if (fact->kind != GROUP_RESULT || fact->ticket == STREAM_REPLICA_TICKET)
 		return;
 	assert_int_equal(fact->reason, OK);
@@ -231,6 +236,30 @@ static void a_hung_journal_stops_no_other_stream_even_without_a_pool(void **unus
 	close_process();
 }
 
+static void a_query_gets_no_more_records_than_it_wants(void **unused)
+{
+	(void)unused;
+	open_process(SLOW_LEADS, 2 * ALL_BYTES);
+	process->stream[0].slow->journal.stalled_until = MSEC_NEVER; /* the simulated journal treats zeros as damage */
+	run(2000);
+	for (uint32_t records = 1; records <= 2; records++) {
+		struct stream *stream = process->stream;
+		struct stream_query query = stream_query_records(3, (struct page_limit){.records = records});
+		struct buffer encoded = {0};
+
+		stream_query_encode(&query, &encoded);
+		group_query(stream->slow->group, stream->world.now,
+			&(struct group_query){QUERY_TICKET, .deadline = MSEC_NEVER, .query = buffer_bytes(&encoded)});
+		stream->slow->has_input = true;
+		run(500);
+		assert_int_equal(stream->answered.first, 3);
+		assert_int_equal(stream->answered.end, 3 + records);
+		buffer_fini(&encoded);
+	}
+	process->stream[0].slow->journal.stalled_until = 0;
+	close_process();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -239,6 +268,7 @@ int main(void)
 		cmocka_unit_test(a_slow_follower_falls_behind_and_publishers_continue),
 		cmocka_unit_test(no_publisher_waits_while_the_pool_has_room),
 		cmocka_unit_test(a_hung_journal_stops_no_other_stream_even_without_a_pool),
+		cmocka_unit_test(a_query_gets_no_more_records_than_it_wants),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

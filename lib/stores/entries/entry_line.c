@@ -32,7 +32,7 @@ static struct entry_members members_of(struct bytes json, struct buffer *stored)
 	return members;
 }
 
-/* A key of type json may well have a member "key", so it counts as an entry only if it has no other data. */
+/* An object with other data counts as an entry only if it has a member "key", and keys are not of type json. */
 static bool is_entry(const struct collection_shape *store, struct bytes line)
 {
 	struct buffer stored = {0};
@@ -42,8 +42,9 @@ static bool is_entry(const struct collection_shape *store, struct bytes line)
 	if (!text_starts_with(line, "{"))
 		return false;
 	const struct entry_members members = members_of(line, &stored);
-	bool has_form = entry_members_have(&members, PART_KEY) &&
-		(store->type[PART_KEY] != TYPE_JSON || !entry_members_dropped(store->kind, &members).data);
+	bool has_key = entry_members_have(&members, PART_KEY);
+	bool has_form = (has_key && store->type[PART_KEY] != TYPE_JSON) ||
+		(!members.foreign.data && (has_key || entry_members_have(&members, PART_VALUE)));
 
 	buffer_fini(&stored);
 	return has_form;
@@ -56,7 +57,7 @@ static bool mentions_state(struct bytes text)
 		memmem(text.data, text.size, STATE_NAME, strlen(STATE_NAME));
 }
 
-/* `dump` marks its lines with the state, wherever an entry has only one part. Text that is no JSON may start with such a line. */
+/* `dump` marks its lines with the state, wherever an entry has only one part. Invalid JSON may start with such a line. */
 static bool is_marked(struct bytes text)
 {
 	struct buffer stored = {0};

@@ -46,7 +46,7 @@ void entry_members_find(struct bytes object, struct entry_members *out);
 bool entry_members_have(const struct entry_members *members, enum part part); /* as text or in base64 */
 /* Returns the name of a member that a store of this kind would drop. Its data is NULL if there is none. */
 struct bytes entry_members_dropped(enum collection_kind kind, const struct entry_members *members);
-/* A line of `watch` is an entry only if its change creates one. Returns NULL if it is, and otherwise the name of that change. */
+/* A line of `watch` is an entry only if its change creates one. Returns NULL if so, or else the name of that change. */
 const char *entry_members_required_op(enum collection_kind kind, const struct entry_members *members);
 
 #endif

@@ -35,6 +35,8 @@ static void a_key_does_not_have_the_form_of_an_entry(void **state)
 	assert_int_equal(flaw_of_key(COLLECTION_MAP, TYPE_STR, "a\t1"), LINE_IS_ENTRY);
 	assert_int_equal(flaw_of_key(COLLECTION_SET, TYPE_STR, "a\t1"), LINE_IS_CLEAR);
 	assert_int_equal(flaw_of_key(COLLECTION_MAP, TYPE_BYTES, "{\"key_b64\":\"/w==\",\"other\":1}"), LINE_IS_ENTRY);
+	assert_int_equal(flaw_of_key(COLLECTION_SET, TYPE_STR, "{\"index\":0,\"value\":1}"), LINE_IS_ENTRY);
+	assert_int_equal(flaw_of_key(COLLECTION_SET, TYPE_STR, "{\"unit\":0,\"value\":1}"), LINE_IS_CLEAR);
 	assert_int_equal(flaw_of_key(COLLECTION_MAP, TYPE_STR, "{\"id\":1}"), LINE_IS_CLEAR);
 	assert_int_equal(flaw_of_key(COLLECTION_MAP, TYPE_STR, "{\"key\":"), LINE_IS_CLEAR);
 	assert_int_equal(flaw_of_key(COLLECTION_MAP, TYPE_JSON, "{\"key\":[1]}"), LINE_IS_ENTRY);

@@ -168,7 +168,7 @@ void rotated_name_list_sources(const char *path, struct buffer *out)
 	const char *name = rotated_name_base(path), *last = rotated_name_extension(name);
 	const char *inner = rotated_name_is_gzip(name) ? memrchr(name, '.', (size_t)(last - name)) : NULL;
 
-	for (const char *at = name; (at = strpbrk(at, SEPARATORS "~")); at++) {
+	for (const char *at = name; *(at += strcspn(at, SEPARATORS "~")) != '\0'; at++) {
 		struct bytes stem = bytes_of(name, (size_t)(at - name));
 
 		add_source(out, stem, bytes_of_text(""));

@@ -36,19 +36,19 @@ struct find_query {
 struct found_group {
 	struct id id;
 	char types[FIND_TYPES_MAX]; /* "": a plain group */
-	size_t members;             /* including those already tried */
-	size_t machines;            /* members that run the state machine */
-	uint64_t skills;            /* skill.h: capabilities that all members have */
-	struct id peer;             /* the best member */
-	unsigned rank;              /* 0: all members were tried, and `peer` is not valid */
+	size_t members; /* including those already tried */
+	size_t machines; /* members that run the state machine */
+	uint64_t skills; /* skill.h: capabilities that all members have */
+	struct id peer; /* the best member */
+	unsigned rank; /* 0: all members were tried, and `peer` is not valid */
 };
 
 struct find_result {
 	enum { FIND_NONE, FIND_MEMBER, FIND_AMBIGUOUS } outcome;
-	struct found_group group;           /* FIND_NONE: a group whose members were all tried, or one without members */
-	struct found_group other;           /* FIND_AMBIGUOUS: the second group */
-	bool has_other;                     /* a group has this name, but other types or another id */
-	char other_types[FIND_TYPES_MAX];   /* its types */
+	struct found_group group; /* FIND_NONE: a group whose members were all tried, or one without members */
+	struct found_group other; /* FIND_AMBIGUOUS: the second group */
+	bool has_other; /* a group has this name, but other types or another id */
+	char other_types[FIND_TYPES_MAX]; /* its types */
 	char near[ENTRY_NAME_MAX]; /* if no group matches: a similar name, or a store of another kind; "": none */
 };
 

@@ -14,9 +14,7 @@ struct job_list {
 	struct collection_shape shape;
 	struct collection_pages pages;
 	struct verb_options options;
-	const struct job_selection *selection;
 	bool counts; /* and prints no job */
-	uint64_t count; /* of the selected jobs */
 	struct buffer output;
 	const char *refusal; /* why an entry was left out; NULL: none was */
 };
@@ -31,11 +29,7 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	struct job_list *list = self;
 	struct buffer *output = &list->output;
-	bool is_delayed = list->pages.state.phase == ENTRY_DELAYED;
 
-	if (is_delayed ? list->selection->running : list->selection->delayed)
-		return;
-	list->count++;
 	if (list->counts)
 		return;
 	if (list->options.columns.count > 0) {
@@ -70,20 +64,21 @@ int collection_count_selections(const struct job_selection *selection)
 	return selection->taken + selection->running + selection->delayed + selection->failed;
 }
 
+static enum pqueue_selection selection_of(const struct job_selection *selection)
+{
+	if (selection->failed)
+		return PQUEUE_FAILED_JOBS;
+	return selection->running ? PQUEUE_RUNNING_JOBS : selection->delayed ? PQUEUE_DELAYED_JOBS : PQUEUE_TAKEN_JOBS;
+}
+
 int collection_held_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	const struct job_selection *selection = &settings->selection;
-	enum pages_list which = selection->failed ? PAGES_FAILED : PAGES_TAKEN;
 	struct job_list list = {.options = collection_verb_options(settings),
-		.selection = selection,
 		.counts = strcmp(invocation->verb, "len") == 0,
-		.pages = {.shape = &list.shape,
-			.list = which,
-			.last_list = which,
-			.with_states = selection->running || selection->delayed,
-			.entry = show_job,
-			.self = &list}};
+		.pages = {.shape = &list.shape, .entry = show_job, .self = &list}};
+	enum pages_detail shown = settings->common.json ? PAGES_WITH_ERRORS : PAGES_PLAIN;
 	struct remote *remote;
 	int status = EXIT_YES;
 
@@ -92,12 +87,12 @@ int collection_held_run(const struct collection_invocation *invocation)
 	if (settings->descending)
 		usage_error("--desc lists only ready jobs; pipe this list into sort -rn");
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
-	if (selection->failed && settings->common.json && !list.counts)
-		list.pages.detail = remote_has_capabilities(remote, SKILL_V0_8) ? PAGES_WITH_ERRORS : PAGES_WITH_FAILURES;
+	pages_select_jobs(&list.pages, selection_of(selection), list.counts ? PAGES_ONLY_COUNT : shown,
+		remote_has_capabilities(remote, SKILL_V0_8));
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
 	if (list.counts && status == EXIT_NO)
-		verb_show_count(&(struct verb_call){.options = &list.options}, list.count, &list.output);
+		verb_show_count(&(struct verb_call){.options = &list.options}, list.pages.index, &list.output);
 	if (status == EXIT_NO)
 		status = collection_check_torn(&list.shape, list.pages.first, list.pages.last);
 	if (status == EXIT_YES && list.refusal) {

@@ -5,11 +5,6 @@
 #include "cmd/mosaik-gateway/handlers.h"
 #include "core/wire/skill.h"
 
-struct job_list_task {
-	struct collection_pages pages;
-	uint64_t count; /* of the selected jobs */
-};
-
 static bool counts(const struct task *task)
 {
 	return task->request.answer == API_GIVES_COUNT;
@@ -17,37 +12,32 @@ static bool counts(const struct task *task)
 
 static struct collection_pages *pages_of(const struct task *task)
 {
-	return &((struct job_list_task *)task->state)->pages;
+	return task->state;
 }
 
 static void on_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	struct task *task = self;
-	struct job_list_task *list = task->state;
-	bool is_delayed = list->pages.state.phase == ENTRY_DELAYED;
 
 	(void)index;
-	if (task->request.member[is_delayed ? API_RUNNING : API_DELAYED].name)
-		return;
-	list->count++;
 	if (!counts(task))
-		job_text_put(&list->pages, part, &task->output);
+		job_text_put(pages_of(task), part, &task->output);
+}
+
+static enum pqueue_selection selection_of(const struct api_value *member)
+{
+	if (member[API_FAILED].name)
+		return PQUEUE_FAILED_JOBS;
+	return member[API_RUNNING].name ? PQUEUE_RUNNING_JOBS : member[API_DELAYED].name ? PQUEUE_DELAYED_JOBS : PQUEUE_TAKEN_JOBS;
 }
 
 static void start(struct task *task)
 {
-	enum pages_list list = task->request.member[API_FAILED].name ? PAGES_FAILED : PAGES_TAKEN;
 	struct collection_pages *pages = pages_of(task);
 
-	*pages = (struct collection_pages){.shape = task_shape(task),
-		.list = list,
-		.last_list = list,
-		.with_states = task->request.member[API_RUNNING].name || task->request.member[API_DELAYED].name,
-		.entry = on_job,
-		.self = task};
-	if (list == PAGES_FAILED)
-		pages->detail = channel_has_capabilities(task->user.channel, SKILL_V0_8) ? PAGES_WITH_ERRORS
-											 : PAGES_WITH_FAILURES;
+	*pages = (struct collection_pages){.shape = task_shape(task), .entry = on_job, .self = task};
+	pages_select_jobs(pages, selection_of(task->request.member), counts(task) ? PAGES_ONLY_COUNT : PAGES_WITH_ERRORS,
+		channel_has_capabilities(task->user.channel, SKILL_V0_8));
 	task->shows_version = true;
 }
 
@@ -62,7 +52,7 @@ static void step(struct task *task)
 		return;
 	}
 	if (counts(task))
-		task_put_count(task, ((struct job_list_task *)task->state)->count);
+		task_put_count(task, pages->index);
 	task_finish(task);
 }
 
@@ -83,4 +73,4 @@ static void fini(struct task *task)
 }
 
 const struct task_handler handler_job_list = {
-	.size = sizeof(struct job_list_task), .start = start, .step = step, .on_answer = on_answer, .fini = fini};
+	.size = sizeof(struct collection_pages), .start = start, .step = step, .on_answer = on_answer, .fini = fini};

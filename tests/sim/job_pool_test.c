@@ -30,55 +30,20 @@
 #include "core/wire/cbor.h"
 
 #define SEEDS 200
-#define STEP 50               /* msec, as are the next two */
-#define FAULTS_UNTIL 120000
+#define STEP 50               /* msec, as is the next one */
 #define SETTLED_BY 600000     /* allows for the longest backoff */
-
-enum counter {
-	COMPLETED,
-	DEAD_LETTERED,
-	FETCHED,
-	STOPPED,
-	LOST,
-	FAILOVERS,
-	CRASHES,
-	EXITS,
-	TIMEOUTS,
-	SKIPPED,
-	SUSPECTS,
-	BACKOFFS,
-	REJECTIONS,
-	PAUSES,
-	EDITS,
-	HASTENED,
-	RESTORES,
-	BATCHED,
-	EXCHANGED,
-	COUNTERS
-};
 
 static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
 	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes", "suspects",
 	"backoffs", "rejections", "pauses", "edits", "ended backoffs", "restores", "jobs in batches",
-	"further jobs of exchanges"};
+	"further jobs of exchanges", "further jobs of the gateway", "settled leases"};
 
 static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
-
-static void require(struct pool_world *world, bool holds, const char *failure)
-{
-	if (!holds && !world->failure)
-		world->failure = failure;
-}
 
 static void trace(const struct pool_world *world, const struct pool_worker *worker, const char *event, uint64_t detail)
 {
 	if (world->is_verbose)
 		printf("%" PRId64 " worker %td: %s %" PRIu64 "\n", world->now, worker - world->worker, event, detail);
-}
-
-static bool has_fault(struct pool_world *world, uint64_t one_in)
-{
-	return world->now < FAULTS_UNTIL && rng_below(&world->rng, one_in) == 0;
 }
 
 static msec within(struct pool_world *world, uint64_t span)
@@ -380,10 +345,22 @@ static struct result ask(struct pool_world *world, struct buffer *query, struct 
 	return result;
 }
 
+static uint64_t count_jobs(struct pool_world *world, enum pqueue_selection selection)
+{
+	struct buffer query = {0}, answer = {0};
+
+	pqueue_count(&query, selection);
+	uint64_t count = type_get_u64(ask(world, &query, &answer).value[0].data);
+
+	buffer_fini(&answer);
+	return count;
+}
+
 static void check_jobs(struct pool_world *world)
 {
 	struct buffer query = {0}, answer = {0};
-	struct pqueue_status status;
+	struct pqueue_status status = {0};
+	uint64_t in_phase[PQUEUE_PHASES] = {0};
 	struct bytes listed, item[7]; /* of a job in the list of errors */
 
 	for (uint8_t job = 0; job < JOBS; job++) {
@@ -396,7 +373,14 @@ static void check_jobs(struct pool_world *world)
 			pqueue_status_read(&found, &status) &&
 				(status.phase == PQUEUE_HAS_FAILED) == world->job[job].has_failed,
 			"a job has the wrong state");
+		in_phase[status.phase]++;
 	}
+	require(world,
+		count_jobs(world, PQUEUE_RUNNING_JOBS) == in_phase[PQUEUE_IS_RUNNING] &&
+			count_jobs(world, PQUEUE_DELAYED_JOBS) == in_phase[PQUEUE_IS_DELAYED] &&
+			count_jobs(world, PQUEUE_FAILED_JOBS) == in_phase[PQUEUE_HAS_FAILED],
+		"a count differs from the states of the jobs");
+	collection_check(&world->queue);
 	pqueue_list_errors(&query, NULL);
 	for (listed = ask(world, &query, &answer).value[0]; listed.size > 0;) {
 		for (size_t i = 0; i < sizeof item / sizeof *item; i++)
@@ -404,6 +388,20 @@ static void check_jobs(struct pool_world *world)
 		require(world, (item[6].size > 0) == world->job[item[PART_KEY].data[0]].has_error, "a job has the wrong error");
 	}
 	buffer_fini(&answer);
+}
+
+static void run_caller(struct pool_world *world)
+{
+	struct buffer command = {0};
+	struct result result;
+
+	if (!is_upgraded(world) || !job_caller_request(world, &command))
+		return;
+	uint64_t token = apply(world, &command);
+
+	ASSERT(result_decode(buffer_bytes(&command), &result) == OK);
+	job_caller_on_result(world, token, &result);
+	buffer_fini(&command);
 }
 
 /* The leader expires leases, an operator pushes failed jobs again, and a client adds or changes jobs. */
@@ -418,6 +416,7 @@ static void run_queue(struct pool_world *world)
 	}
 	buffer_fini(&command);
 	run_operator(world);
+	run_caller(world);
 	if (has_fault(world, 10))
 		check_jobs(world);
 	for (uint8_t job = 0; job < JOBS; job++)
@@ -438,23 +437,6 @@ static void check_claim(struct pool_world *world, const struct pool_intent *clai
 	require(world, pqueue_terms_read(result, &terms) == is_upgraded(world), "a claim shows the wrong version");
 	require(world, !is_upgraded(world) || terms.attempts_max == (expected < PQUEUE_UNLIMITED ? expected : 0),
 		"a claim has the wrong limit");
-}
-
-static void commit_failure(struct pool_world *world, const struct pool_intent *intent)
-{
-	struct backoff_range range = world->edited.backoff.first > 0 ? world->edited.backoff : retry_policy_of_queues.backoff;
-	struct queued_job *job = &world->job[intent->job];
-	msec delay = range.first;
-
-	require(world,
-		job->has_failed == (intent->failure.is_rejected || (intent->limit > 0 && intent->attempt >= intent->limit)),
-		"a job has failed too early, or not at all");
-	for (uint64_t attempt = 1; attempt < intent->attempt; attempt++)
-		delay = msec_min(2 * delay, range.last);
-	if (!job->has_failed)
-		job->not_before = world->now + (intent->failure.delay != MSEC_NEVER ? intent->failure.delay : delay);
-	job->has_error = job->has_failed && intent->failure.error.size > 0;
-	world->count[job->has_failed ? REJECTIONS : BACKOFFS] += !job->has_failed || intent->failure.is_rejected;
 }
 
 static void check_exchange(struct pool_world *world, const struct pool_intent *intent, struct bytes claims)
@@ -481,7 +463,7 @@ static void update_model(struct pool_world *world, const struct pool_message *re
 	else if (request->intent.kind == INTENT_EXCHANGE)
 		check_exchange(world, &request->intent, result.value[1]);
 	else if (request->intent.kind == INTENT_FAILURE)
-		commit_failure(world, &request->intent);
+		job_world_commit_failure(world, &request->intent);
 }
 
 /* A request is executed even if its link has ended since. */
@@ -541,13 +523,6 @@ static void deliver(struct pool_world *world)
 
 /* ---- commands ---- */
 
-/* Children may outlive an acknowledged job. If its key is pushed again, that is another job. */
-static bool occupies(const struct job_attempt *attempt, uint8_t job)
-{
-	return attempt->job == job &&
-		(attempt->phase == ATTEMPT_RUNNING || (attempt->phase == ATTEMPT_CHILDREN_LEFT && !attempt->was_acknowledged));
-}
-
 static bool is_broken(const struct pool_world *world, const struct pool_worker *worker)
 {
 	return world->phase == PHASE_BROKEN_WORKER && worker == world->worker;
@@ -559,15 +534,11 @@ static void start_attempt(struct pool_world *world, struct pool_worker *worker, 
 	uint8_t job = slot->part[PART_KEY].data[0];
 
 	trace(world, worker, "starts job", job);
-	for (size_t i = 0; i < world->workers; i++)
-		for (size_t n = 0; n < SLOTS_MAX; n++)
-			require(world, !occupies(&world->worker[i].attempt[n], job), "two attempts of a job overlap");
-	require(world, slot->version > world->job[job].token, "a fencing token did not increase");
+	job_world_begin_attempt(world, job, slot->version);
 	require(world, worker->pool.options.jobs_max == 0 || worker->pool.started == 1, "a pool for one job started another");
 	require(world, world->phase != PHASE_FATAL_JOB || job == 0 || slot->attempt == 1,
 		"a fatal job has cost another an attempt");
 	world->count[SUSPECTS] += slot->is_suspect;
-	world->job[job].token = slot->version;
 	worker->attempt[number] = (struct job_attempt){.phase = ATTEMPT_RUNNING,
 		.job = job,
 		.revision = bytes_get_be64(slot->part[PART_VALUE].data),
@@ -857,6 +828,7 @@ static void run_until_settled(struct pool_world *world)
 
 	while (!world->failure && (world->now < FAULTS_UNTIL || world->messages > 0 || !is_settled(world))) {
 		world->now += STEP;
+		job_caller_stop_expired(world);
 		if (world->now >= world->leaderless_until)
 			run_queue(world);
 		deliver(world);

@@ -6,6 +6,7 @@
 
 #include "consensus/state/store_settings.h"
 #include "core/base/rng.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/jobs/job_pool.h"
 
 #define WORKERS_MAX 4
@@ -13,6 +14,32 @@
 #define SLOTS_MAX 8
 #define JOBS 8
 #define MESSAGES_MAX 1024
+#define FAULTS_UNTIL 120000 /* msec */
+
+enum counter {
+	COMPLETED,
+	DEAD_LETTERED,
+	FETCHED,
+	STOPPED,
+	LOST,
+	FAILOVERS,
+	CRASHES,
+	EXITS,
+	TIMEOUTS,
+	SKIPPED,
+	SUSPECTS,
+	BACKOFFS,
+	REJECTIONS,
+	PAUSES,
+	EDITS,
+	HASTENED,
+	RESTORES,
+	BATCHED,
+	EXCHANGED,
+	CLAIMED_MORE,
+	SETTLED,
+	COUNTERS
+};
 
 struct queued_job {
 	uint64_t revision;    /* the number of pushes, which is also in the value */
@@ -43,6 +70,17 @@ struct pool_worker {
 	uint64_t link;   /* 0: disconnected */
 	msec paused_until, cut_until, slow_until;
 	msec last_arrival;   /* keeps the messages of the link in order */
+};
+
+struct pool_caller { /* of the gateway */
+	enum { CALLER_CLAIMS, CALLER_CLAIMS_MORE, CALLER_SETTLES } step;
+	struct id holder;
+	uint32_t span, limit; /* of its leases in msec, and of their attempts */
+	size_t count, jobs; /* that it has requested, and that it has */
+	struct job_attempt attempt[PARALLEL_MAX];
+	uint64_t tries[PARALLEL_MAX];
+	enum pqueue_settlement settlement; /* the last one */
+	struct work_failure failure;
 };
 
 enum pool_message_kind { POOL_COMMAND, POOL_QUERY, POOL_ANSWER, POOL_CHANGE };
@@ -82,11 +120,32 @@ struct pool_world {
 	uint64_t position, last_id;
 	struct queued_job job[JOBS];
 	struct pool_worker worker[WORKERS_MAX];
+	struct pool_caller caller;
 	struct pool_message message[MESSAGES_MAX];
 	size_t workers, messages;
 	uint64_t *count;
 	bool is_verbose;
 	const char *failure;
 };
+
+static inline void require(struct pool_world *world, bool holds, const char *failure)
+{
+	if (!holds && !world->failure)
+		world->failure = failure;
+}
+
+static inline bool has_fault(struct pool_world *world, uint64_t one_in)
+{
+	return world->now < FAULTS_UNTIL && rng_below(&world->rng, one_in) == 0;
+}
+
+/* job_pool_world.c: the model */
+void job_world_begin_attempt(struct pool_world *world, uint8_t job, uint64_t token);
+void job_world_commit_failure(struct pool_world *world, const struct pool_intent *intent);
+
+/* job_pool_caller.c */
+void job_caller_stop_expired(struct pool_world *world); /* in each step */
+bool job_caller_request(struct pool_world *world, struct buffer *out); /* true: apply it, and pass on the result */
+void job_caller_on_result(struct pool_world *world, uint64_t token, const struct result *result);
 
 #endif

@@ -48,7 +48,7 @@ static const struct api_object {
 	[API_GIVES_FAILED_RECORDS] = {"FailedRecord", "offset attempts", "", NULL},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor", NULL},
 	[API_GIVES_RECORDS] = {"StreamRecord", "run", "produced cursor seq data next", NULL},
-	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at last_error", NULL},
+	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at last_error ready_at", NULL},
 };
 
 static const struct api_object others[] = {

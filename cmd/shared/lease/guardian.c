@@ -287,8 +287,13 @@ static void guard_command(struct guard *guard)
 /* Closes the caller's descriptors, so that its port and data directory are free once it dies. Inheritable ones stay open. */
 static void close_own_fds(int orders, int reports, const struct local_lock *host_lock)
 {
+	struct pollfd probe[OWN_FD_MAX];
+
+	for (int fd = 0; fd < OWN_FD_MAX; fd++)
+		probe[fd] = (struct pollfd){.fd = fd};
+	(void)poll(probe, OWN_FD_MAX, 0); /* finds the unused numbers in one call; if it fails, each is tried */
 	for (int fd = STDERR_FILENO + 1; fd < OWN_FD_MAX; fd++) {
-		int flags = fcntl(fd, F_GETFD);
+		int flags = probe[fd].revents & POLLNVAL ? -1 : fcntl(fd, F_GETFD);
 		bool is_needed = fd == orders || fd == reports || (host_lock && local_lock_owns_fd(host_lock, fd));
 
 		if (!is_needed && flags >= 0 && (flags & FD_CLOEXEC))

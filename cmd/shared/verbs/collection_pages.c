@@ -7,19 +7,36 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/once_wire.h"
-#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_wire.h"
 #include "stores/collections/result.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/set_wire.h"
 #include "stores/collections/vec_wire.h"
 
+void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted, bool has_v0_8)
+{
+	pages->selection = selection;
+	pages->list = pages->last_list = selection == PQUEUE_FAILED_JOBS ? PAGES_FAILED : PAGES_TAKEN;
+	if (has_v0_8 && wanted == PAGES_ONLY_COUNT)
+		pages->detail = PAGES_ONLY_COUNT;
+	else if (has_v0_8 && selection == PQUEUE_DELAYED_JOBS)
+		pages->detail = PAGES_WITH_DELAYS;
+	else if (selection == PQUEUE_FAILED_JOBS && wanted == PAGES_WITH_ERRORS)
+		pages->detail = has_v0_8 ? PAGES_WITH_ERRORS : PAGES_WITH_FAILURES;
+	else
+		pages->with_states = selection == PQUEUE_RUNNING_JOBS || selection == PQUEUE_DELAYED_JOBS;
+}
+
 static void encode(const struct collection_pages *pages, struct buffer *query)
 {
 	struct bytes after = buffer_bytes(&pages->after_key);
 
 	if (pages->list != PAGES_READY) {
-		if (pages->detail == PAGES_WITH_ERRORS)
+		if (pages->detail == PAGES_ONLY_COUNT)
+			pqueue_count(query, pages->selection);
+		else if (pages->detail == PAGES_WITH_DELAYS)
+			pqueue_list_delayed(query, pages->resumes ? &after : NULL);
+		else if (pages->detail == PAGES_WITH_ERRORS)
 			pqueue_list_errors(query, pages->resumes ? &after : NULL);
 		else if (pages->detail == PAGES_WITH_FAILURES)
 			lease_list_failures(query, pages->resumes ? &after : NULL);
@@ -89,26 +106,28 @@ static bool next_entry(const struct collection_pages *pages, struct bytes *rest,
 	return true;
 }
 
-static bool next_lease(struct collection_pages *pages, struct bytes *rest)
-{
-	struct bytes failure = {0};
-
-	if (!sequence_next(rest, &pages->host) || !sequence_next(rest, &pages->tries) || !type_holds(TYPE_U64, pages->tries))
-		return false;
-	if (pages->detail != PAGES_PLAIN && (!sequence_next(rest, &failure) || !type_holds(TYPE_U64, failure)))
-		return false;
-	pages->failure = pages->detail != PAGES_PLAIN ? type_get_u64(failure.data) : 0;
-	return pages->detail != PAGES_WITH_ERRORS || sequence_next(rest, &pages->error);
-}
-
-static bool next_revision(struct collection_pages *pages, struct bytes *rest)
+static bool next_number(struct bytes *rest, uint64_t *out)
 {
 	struct bytes stored;
 
 	if (!sequence_next(rest, &stored) || !type_holds(TYPE_U64, stored))
 		return false;
-	pages->revision = type_get_u64(stored.data);
+	*out = type_get_u64(stored.data);
 	return true;
+}
+
+static bool next_lease(struct collection_pages *pages, struct bytes *rest)
+{
+	return sequence_next(rest, &pages->host) && sequence_next(rest, &pages->tries) && type_holds(TYPE_U64, pages->tries) &&
+		(pages->detail < PAGES_WITH_FAILURES || next_number(rest, &pages->failure)) &&
+		(pages->detail < PAGES_WITH_ERRORS || sequence_next(rest, &pages->error)) &&
+		(pages->detail < PAGES_WITH_DELAYS || next_number(rest, &pages->ready_at));
+}
+
+static bool is_selected(const struct collection_pages *pages)
+{
+	return !pages->with_states || pages->selection == PQUEUE_TAKEN_JOBS ||
+		(pages->state.phase == ENTRY_DELAYED) == (pages->selection == PQUEUE_DELAYED_JOBS);
 }
 
 static bool next_state(struct collection_pages *pages, struct bytes *states)
@@ -130,9 +149,10 @@ static enum error read_page(struct collection_pages *pages, struct bytes rest, s
 	while (rest.size > 0) {
 		if (!next_entry(pages, &rest, part) || (pages->list != PAGES_READY && !next_lease(pages, &rest)))
 			return ERROR_MALFORMED;
-		if (!next_state(pages, &states) || (pages->with_revisions && !next_revision(pages, &rest)))
+		if (!next_state(pages, &states) || (pages->with_revisions && !next_number(&rest, &pages->revision)))
 			return ERROR_MALFORMED;
-		pages->entry(pages->self, pages->index++, part);
+		if (is_selected(pages))
+			pages->entry(pages->self, pages->index++, part);
 		any = true;
 	}
 	if (any) {
@@ -155,6 +175,14 @@ static enum error read_single(struct collection_pages *pages, const struct resul
 	return OK;
 }
 
+static enum error read_count(struct collection_pages *pages, struct bytes count)
+{
+	if (!type_holds(TYPE_U64, count))
+		return ERROR_MALFORMED;
+	pages->index = type_get_u64(count.data);
+	return OK;
+}
+
 enum error pages_answer(struct collection_pages *pages, uint64_t position, struct bytes answer)
 {
 	struct result result;
@@ -169,6 +197,8 @@ enum error pages_answer(struct collection_pages *pages, uint64_t position, struc
 		return read_single(pages, &result);
 	if (result.outcome != OUTCOME_DONE || result.values != 1u + pages->with_states)
 		return ERROR_MALFORMED;
+	if (pages->detail == PAGES_ONLY_COUNT)
+		return read_count(pages, result.value[0]);
 	return read_page(pages, result.value[0], pages->with_states ? result.value[1] : bytes_of(NULL, 0), result.count > 0);
 }
 

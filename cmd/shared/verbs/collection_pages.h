@@ -11,12 +11,19 @@
 #define CMD_COLLECTION_PAGES_H
 
 #include "stores/collections/export.h"
+#include "stores/collections/pqueue_control.h"
 
 /* The jobs of a pqueue are in three lists. Other kinds have only the first. */
 enum pages_list { PAGES_READY, PAGES_TAKEN, PAGES_FAILED };
 
-/* What is read of a failed job: also `failure`, or also that and `error`, which needs SKILL_V0_8. */
-enum pages_detail { PAGES_PLAIN, PAGES_WITH_FAILURES, PAGES_WITH_ERRORS };
+/* What is read of a job that is not ready. The last three need SKILL_V0_8. */
+enum pages_detail {
+	PAGES_PLAIN,
+	PAGES_WITH_FAILURES,   /* failed jobs, with `failure` */
+	PAGES_WITH_ERRORS,     /* also with `error` */
+	PAGES_WITH_DELAYS,     /* delayed jobs, also with `ready_at` */
+	PAGES_ONLY_COUNT       /* no job; `index` becomes their number */
+};
 
 struct collection_pages {
 	/* Filled in by the owner; borrowed. */
@@ -30,7 +37,8 @@ struct collection_pages {
 	bool is_live;                    /* collection_read_page reads each page from the current state, not from a snapshot */
 	enum pages_list list, last_list; /* pqueue: the first and the last list to read; `list` advances */
 	bool with_states;                /* map, set, pqueue: request `state`; only for snapshot reads */
-	enum pages_detail detail;        /* only for PAGES_FAILED alone, and without with_states */
+	enum pages_detail detail;        /* these two: see pages_select_jobs */
+	enum pqueue_selection selection;
 	/* Called for each entry, with the parts that the shape has. index: for a vec. */
 	void (*entry)(void *self, uint64_t index, const struct bytes part[PARTS]);
 	void *self;
@@ -42,11 +50,17 @@ struct collection_pages {
 	struct bytes host, tries;        /* during `entry`, of a taken or failed job: its last host, and its attempts as a u64 */
 	uint64_t failure;                /* during `entry`, for lease_failure_unpack (collections/lease.h) */
 	struct bytes error;              /* during `entry`: the text of the last failure; may be empty */
+	uint64_t ready_at;               /* during `entry`: msec since 1970; 0: unknown */
 	uint64_t revision;               /* during `entry`; 0 without with_revisions */
 	struct entry_state state;        /* during `entry`. Without with_states, only that of a taken or failed job */
 	uint64_t first, last;            /* versions of the first and the last page */
 };
 
+/*
+ * Makes `pages` read these jobs of a pqueue, and no others. wanted: PAGES_PLAIN, PAGES_WITH_ERRORS for all details, or
+ * PAGES_ONLY_COUNT. Without has_v0_8, it reads what 0.7 offers, so it may call `entry` even for a count.
+ */
+void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted, bool has_v0_8);
 /* Appends the next question. Returns false if everything was read. */
 bool pages_ask(struct collection_pages *pages, struct buffer *query);
 /* Appends the query for the current page. */

@@ -25,6 +25,14 @@ static void put_failure(struct lease_failure failure, struct bytes error, struct
 	}
 }
 
+static void put_ready_at(uint64_t ready_at, struct buffer *output)
+{
+	if (ready_at != 0)
+		json_put_number(output, "ready_at", ready_at);
+	else
+		json_put_null(output, "ready_at");
+}
+
 void job_text_put(const struct collection_pages *pages, const struct bytes part[PARTS], struct buffer *output)
 {
 	values_entry_open(pages->shape, part, output);
@@ -32,8 +40,10 @@ void job_text_put(const struct collection_pages *pages, const struct bytes part[
 	values_member("host", TYPE_BYTES, pages->host, output);
 	json_put_name(output, NULL);
 	values_member("try", TYPE_U64, pages->tries, output);
-	if (pages->list == PAGES_FAILED)
+	if (pages->list == PAGES_FAILED || pages->selection == PQUEUE_DELAYED_JOBS)
 		put_failure(lease_failure_unpack(pages->failure), pages->error, output);
+	if (pages->selection == PQUEUE_DELAYED_JOBS)
+		put_ready_at(pages->ready_at, output);
 	json_put_close(output, "}\n");
 }
 
@@ -47,9 +57,6 @@ void job_text_put_status(const struct collection_shape *shape, const struct byte
 
 	values_entry_open(shape, part, output);
 	json_put_text(output, "state", names[status->phase]);
-	if (status->ready_at != 0)
-		json_put_number(output, "ready_at", (uint64_t)status->ready_at);
-	else
-		json_put_null(output, "ready_at");
+	put_ready_at((uint64_t)status->ready_at, output);
 	json_put_close(output, "}\n");
 }

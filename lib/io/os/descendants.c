@@ -4,10 +4,12 @@
 #include "io/os/descendants.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "core/base/memory.h"
@@ -25,6 +27,14 @@ static bool proc_is_ours(void)
 	char target[24] = "";
 
 	return readlink("/proc/self", target, sizeof target - 1) > 0 && strtol(target, NULL, 10) == getpid();
+}
+
+/* This is much cheaper than reading /proc. */
+static bool may_have_children(void)
+{
+	siginfo_t info;
+
+	return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0 || errno != ECHILD;
 }
 
 static void add_listed(const char *path, struct pid_list *list)
@@ -67,7 +77,7 @@ size_t descendants_signal(pid_t group, int signal_number)
 	struct pid_list list = {0};
 	size_t signalled = 0;
 
-	if (proc_is_ours())
+	if (may_have_children() && proc_is_ours())
 		add_children(getpid(), &list);
 	for (size_t i = 0; i < list.count; i++) {
 		pid_t pid = list.pid[i];

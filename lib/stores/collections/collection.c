@@ -475,6 +475,7 @@ static void *freeze(const void *self)
 	frozen->tree = tree_snapshot(&collection->tree);
 	frozen->order = tree_snapshot(&collection->order);
 	frozen->holds = tree_snapshot(&collection->holds);
+	frozen->held = collection->held;
 	frozen->due = tree_snapshot(&collection->due);
 	frozen->page_max = collection->page_max;
 	frozen->age = collection->age;
@@ -580,6 +581,7 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	empty_tree(&collection->due);
 	empty_tree(&collection->by_due);
 	empty_tree(&collection->errors);
+	collection->held = (struct hold_counts){0};
 	collection->age = collection->finished = 0;
 	collection->mode = QUEUE_UNGOVERNED;
 	collection->policy = (struct retry_policy){0};

@@ -51,11 +51,17 @@ enum pqueue_op {
 };
 enum pqueue_query {
 	PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_FAILURES,
-	PQUEUE_ERRORS, PQUEUE_STATUS, PQUEUE_PAUSE, PQUEUE_QUERIES
+	PQUEUE_ERRORS, PQUEUE_STATUS, PQUEUE_PAUSE, PQUEUE_COUNT, PQUEUE_DELAYED, PQUEUE_QUERIES
 };
 
 /* A queue is ungoverned until its first command of pqueue_control.h, and so long its snapshots are those of 0.7. */
 enum queue_mode { QUEUE_UNGOVERNED, QUEUE_GOVERNED, QUEUE_ON_HOLD };
+
+/* The first byte of a value in `holds` is an enum lease_state, or one of these. */
+enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
+struct hold_counts {
+	uint64_t of_tag[HOLD_TAG_SHARED];
+};
 
 /* What the leader has seen of holds, and since when: see collection_expiry.c. */
 struct hold_clock {
@@ -76,6 +82,7 @@ struct collection {
 	struct tree tree;            /* the content: key to value; pqueue: see pqueue.c; vec, cell, once: empty keys */
 	struct tree order;           /* pqueue: by priority, then key, without those that are held; others: empty */
 	struct tree holds;           /* key to struct hold: see lease.c; mostly empty */
+	struct hold_counts held;     /* pqueue: derived from `holds` */
 	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
@@ -260,8 +267,6 @@ MUST_CHECK enum error revision_add_item(void *self, struct bytes item);
 
 /* In lease.c. */
 struct lease;
-/* The first byte of a value in `holds` is an enum lease_state, or one of these. */
-enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
 void collection_figures(const void *self, struct state_figures *out);   /* state_ops.figures */
 bool hold_find(const struct collection *self, struct bytes key, struct lease *out);   /* false also for shared leases */
 bool hold_unpack(struct bytes packed, struct lease *out);                   /* the same for a value in `holds` */

@@ -195,19 +195,35 @@ bool hold_find(const struct collection *self, struct bytes key, struct lease *ou
 	return entry != NULL && hold_unpack(tree_entry_value(entry), out);
 }
 
+/* packed: a value that enters `holds`. */
+static void count_hold(struct collection *self, struct bytes packed)
+{
+	if (self->shape.kind == COLLECTION_PQUEUE)
+		self->held.of_tag[packed.data[0]]++;
+}
+
+/* entry: one that has left `holds`, or NULL. */
+static void drop_hold(struct collection *self, struct tree_entry *entry)
+{
+	if (entry != NULL && self->shape.kind == COLLECTION_PQUEUE)
+		self->held.of_tag[tree_entry_value(entry).data[0]]--;
+	tree_entry_drop(entry);
+}
+
 void hold_set(struct collection *self, struct bytes key, const struct lease *lease)
 {
 	struct buffer packed = {0};
 
 	pack(lease, &packed);
-	tree_entry_drop(tree_put(&self->holds, key, buffer_bytes(&packed)));
+	count_hold(self, buffer_bytes(&packed));
+	drop_hold(self, tree_put(&self->holds, key, buffer_bytes(&packed)));
 	buffer_fini(&packed);
 }
 
 void hold_remove(struct collection *self, struct bytes key)
 {
 	if (self->holds.root != NULL)
-		tree_entry_drop(tree_remove(&self->holds, key));
+		drop_hold(self, tree_remove(&self->holds, key));
 }
 
 void hold_forget(struct collection *self, struct bytes key)
@@ -236,6 +252,7 @@ void hold_clear(struct collection *self)
 	struct lease lease;
 
 	tree_fini(&self->holds);
+	self->held = (struct hold_counts){0};
 	while ((entry = tree_next(&cursor)) != NULL) {
 		if (!hold_unpack(tree_entry_value(entry), &lease) || lease.form == LEASE_SINGLE)
 			continue;
@@ -275,6 +292,7 @@ enum error hold_restore(struct collection *self, struct bytes key, struct bytes 
 		return ERROR_MALFORMED;
 	if (count > 0 && bytes_compare(tree_entry_key(tree_at(&self->holds, count - 1)), key) >= 0)
 		return ERROR_MALFORMED;
+	count_hold(self, packed);
 	tree_insert_at(&self->holds, count, key, packed);
 	return OK;
 }
@@ -284,6 +302,7 @@ uint64_t hold_check(const struct collection *self)
 	struct tree_cursor cursor = tree_seek(&self->holds, 0);
 	const struct tree_entry *entry;
 	struct lease lease;
+	struct hold_counts held = {0};
 	uint64_t out = 0;
 
 	tree_check(&self->holds);
@@ -291,7 +310,10 @@ uint64_t hold_check(const struct collection *self)
 	while ((entry = tree_next(&cursor)) != NULL) {
 		ASSERT(is_valid(self, tree_entry_key(entry), tree_entry_value(entry)));
 		out += tree_entry_value(entry).data[0] != LEASE_QUEUED && tree_get(&self->tree, tree_entry_key(entry)) != NULL;
+		if (self->shape.kind == COLLECTION_PQUEUE)
+			held.of_tag[tree_entry_value(entry).data[0]]++;
 	}
+	ASSERT(memcmp(&held, &self->held, sizeof held) == 0);
 	for (cursor = tree_seek(&self->due, 0); self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL;)
 		out += !hold_find(self, tree_entry_key(entry), &lease) || lease.state == LEASE_QUEUED;
 	return out;

@@ -46,7 +46,7 @@ enum lease_form {
 struct lease {
 	enum lease_state state;
 	struct id holder;     /* random, and unique to this lease */
-	uint64_t renewals;    /* LEASE_FAILED: may hold lease_failure_pack instead */
+	uint64_t renewals;    /* of a job after a failure: may hold lease_failure_pack instead */
 	uint32_t span;        /* msec until it expires without a renewal */
 	uint32_t tries;       /* attempts of a job that have started */
 	uint32_t tries_max;   /* 0: no limit */

@@ -663,6 +663,8 @@ static query_function *const pqueue_queries[PQUEUE_QUERIES] = {
 	[PQUEUE_ERRORS] = pqueue_query_errors,
 	[PQUEUE_STATUS] = control_query_status,
 	[PQUEUE_PAUSE] = control_query_pause,
+	[PQUEUE_COUNT] = control_query_count,
+	[PQUEUE_DELAYED] = pqueue_query_delayed,
 };
 
 void pqueue_check(const struct collection *self)

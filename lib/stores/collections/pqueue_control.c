@@ -1,7 +1,7 @@
 /*
  * pqueue_control.c - see pqueue_control.h.
  *
- *      errors   key of a failed job  ->  its error text, which is not empty
+ *      errors   key of a job that has failed or awaits its retry  ->  its error text, which is not empty
  *
  * In a snapshot, these items follow those of pqueue_gated.c, unless the mode is QUEUE_UNGOVERNED:
  *
@@ -193,6 +193,18 @@ void pqueue_list_errors(struct buffer *out, const struct bytes *after)
 	command_optional(out, after != NULL, after != NULL ? *after : bytes_of(NULL, 0));
 }
 
+void pqueue_list_delayed(struct buffer *out, const struct bytes *after)
+{
+	command_head(out, PQUEUE_DELAYED, 1);
+	command_optional(out, after != NULL, after != NULL ? *after : bytes_of(NULL, 0));
+}
+
+void pqueue_count(struct buffer *out, enum pqueue_selection selection)
+{
+	command_head(out, PQUEUE_COUNT, 1);
+	cbor_put_uint(out, selection);
+}
+
 /* ---- the policy ---- */
 
 struct retry_policy control_own_policy(const struct collection *self)
@@ -317,7 +329,8 @@ bool control_may_have_error(const struct collection *self, struct bytes key)
 {
 	struct lease lease;
 
-	return self->mode != QUEUE_UNGOVERNED && hold_find(self, key, &lease) && lease.state == LEASE_FAILED;
+	return self->mode != QUEUE_UNGOVERNED && hold_find(self, key, &lease) &&
+		(lease.state == LEASE_FAILED || (lease.state == LEASE_QUEUED && expiry_has(self, key)));
 }
 
 /* ---- queries ---- */
@@ -326,6 +339,44 @@ void control_query_pause(const struct collection *self, struct cbor *in, struct 
 {
 	if (cbor_end(in) == OK)
 		answer_outcome(answer, self->mode == QUEUE_ON_HOLD ? OUTCOME_DONE : OUTCOME_NOTHING, pqueue_running(self));
+}
+
+/* A revoked claim counts only if its key has a job that is not delayed. Those are rare, so they need no counter. */
+static uint64_t count_running(const struct collection *self)
+{
+	uint64_t revoked = self->held.of_tag[HOLD_TAG_REVOKED], count = pqueue_running(self);
+	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+
+	for (const struct tree_entry *entry; revoked > 0 && (entry = tree_next(&cursor)) != NULL;) {
+		if (tree_entry_value(entry).data[0] != HOLD_TAG_REVOKED)
+			continue;
+		revoked--;
+		count -= tree_get(&self->tree, tree_entry_key(entry)) == NULL || expiry_has(self, tree_entry_key(entry));
+	}
+	return count;
+}
+
+static uint64_t count_selected(const struct collection *self, enum pqueue_selection selection)
+{
+	uint64_t failed = self->held.of_tag[LEASE_FAILED], taken = tree_count(&self->tree) - tree_count(&self->order) - failed;
+
+	if (selection == PQUEUE_FAILED_JOBS)
+		return failed;
+	if (selection == PQUEUE_RUNNING_JOBS)
+		return count_running(self);
+	return selection == PQUEUE_DELAYED_JOBS ? taken - count_running(self) : taken;
+}
+
+/* The count of the result stays 0, because any other would keep a snapshot open for a next page. */
+void control_query_count(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	enum pqueue_selection selection = (enum pqueue_selection)cbor_uint_up_to(in, PQUEUE_FAILED_JOBS);
+	uint8_t count[TYPE_NUMBER_SIZE];
+
+	if (cbor_end(in) != OK)
+		return;
+	type_put_u64(count_selected(self, selection), count);
+	answer_put(answer, &(struct result){.outcome = OUTCOME_DONE, .value = {bytes_of(count, sizeof count)}, .values = 1});
 }
 
 static enum pqueue_phase phase_of(const struct collection *self, struct bytes key)

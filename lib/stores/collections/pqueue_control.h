@@ -1,5 +1,5 @@
 /*
- * pqueue_control.h - the retry policy of a pqueue, its pause, and the errors of its failed jobs. All need SKILL_V0_8.
+ * pqueue_control.h - the retry policy of a pqueue, its pause, and the errors of its jobs. All need SKILL_V0_8.
  *
  * Workers send the same claim and the same plain failure to every version. After the upgrade, the member that accepts one wraps
  * it in pqueue_governed, which changes it like this:
@@ -117,5 +117,13 @@ void pqueue_get_status(struct buffer *out, struct bytes key);
 bool pqueue_status_read(const struct result *result, struct pqueue_status *out); /* false: it is malformed */
 /* A query like lease_list_failures, with a seventh item: the error text of the last attempt, which may be empty. */
 void pqueue_list_errors(struct buffer *out, const struct bytes *after);
+/* The same for the delayed jobs, with an eighth item: pqueue_status.ready_at as a u64. */
+void pqueue_list_delayed(struct buffer *out, const struct bytes *after);
+
+/* The taken jobs are the running and the delayed ones. */
+enum pqueue_selection { PQUEUE_TAKEN_JOBS, PQUEUE_RUNNING_JOBS, PQUEUE_DELAYED_JOBS, PQUEUE_FAILED_JOBS };
+
+/* A query. DONE with one value: the number of these jobs as a u64. */
+void pqueue_count(struct buffer *out, enum pqueue_selection selection);
 
 #endif

@@ -11,7 +11,7 @@ extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];   
 void pqueue_pushes_jobs(struct call *call);                                            /* the complete command */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer);
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
-query_function pqueue_query_failures, pqueue_query_errors;
+query_function pqueue_query_failures, pqueue_query_errors, pqueue_query_delayed;
 command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
 command_function pqueue_applies_gated, pqueue_dismisses, pqueue_renews_for, pqueue_fails_with, pqueue_retries_now;
 command_function pqueue_claims_more, pqueue_settles, pqueue_exchanges;
@@ -30,7 +30,7 @@ uint64_t suspect_flag(const struct collection *self, struct bytes key, const str
 
 /* pqueue_control.c */
 command_function control_governs, control_pauses, control_resumes;
-query_function control_query_status, control_query_pause;
+query_function control_query_status, control_query_pause, control_query_count;
 void control_begin(struct collection *self);                              /* ends QUEUE_UNGOVERNED */
 struct retry_policy control_own_policy(const struct collection *self);    /* of this member; a default is unset */
 struct retry_policy control_policy(const struct collection *self, struct retry_policy fallback);   /* in force, and complete */

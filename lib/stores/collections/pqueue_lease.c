@@ -297,7 +297,7 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 	else
 		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
 	control_set_error(call->self, key, bytes_of(NULL, 0));
-	if (lease->state == LEASE_FAILED && call->wall != 0)
+	if (call->wall != 0 && (lease->state == LEASE_FAILED || (call->policy != NULL && expiry_has(call->self, key))))
 		lease->renewals = lease_failure_pack((struct lease_failure){call->wall, status});
 	if (lease->state == LEASE_QUEUED && lease->tries == 0)
 		hold_remove(call->self, key);
@@ -322,7 +322,7 @@ static void fail_job(struct call *call, struct bytes key, struct lease *lease, c
 		expiry_begin(call->self, key, (uint64_t)decision.delay);
 	}
 	requeue(call, key, lease, 0, failure->status);
-	if (lease->state == LEASE_FAILED)
+	if (control_may_have_error(call->self, key))
 		control_set_error(call->self, key, failure->error);
 }
 
@@ -331,6 +331,7 @@ void pqueue_delay_ends(struct call *call, struct bytes key)
 	struct parts parts = pqueue_parts(tree_get(&call->self->tree, key));
 
 	expiry_forget(call->self, key);
+	control_set_error(call->self, key, bytes_of(NULL, 0));
 	enter_if_ready(call, &parts);
 }
 
@@ -599,14 +600,7 @@ void pqueue_retries_now(struct call *call)
 
 uint64_t pqueue_running(const struct collection *self)
 {
-	struct tree_cursor cursor = tree_seek(&self->holds, 0);
-	const struct tree_entry *entry;
-	uint64_t running = 0;
-	struct lease lease;
-
-	while (self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL)
-		running += hold_unpack(tree_entry_value(entry), &lease) && lease.state == LEASE_ACTIVE;
-	return running;
+	return self->held.of_tag[LEASE_ACTIVE] + self->held.of_tag[HOLD_TAG_CLAIMED] + self->held.of_tag[HOLD_TAG_REVOKED];
 }
 
 command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
@@ -621,20 +615,27 @@ command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_RETRY - HOLD_PUT] = retry,
 };
 
-enum held_list { LIST_TAKEN, LIST_FAILED, LIST_FAILURES, LIST_ERRORS };
+enum held_list { LIST_TAKEN, LIST_FAILED, LIST_FAILURES, LIST_ERRORS, LIST_DELAYED };
+
+static void put_number(struct buffer *found, uint64_t number)
+{
+	uint8_t stored[TYPE_NUMBER_SIZE];
+
+	type_put_u64(number, stored);
+	sequence_put(found, bytes_of(stored, sizeof stored));
+}
 
 /* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without host and error. */
-static bool list_job(enum held_list list, const struct parts *parts, const struct lease *lease, struct bytes error,
+static bool list_job(const struct collection *self, enum held_list list, const struct parts *parts, const struct lease *lease,
 	struct buffer *found)
 {
-	uint8_t tries[TYPE_NUMBER_SIZE], failure[TYPE_NUMBER_SIZE];
-	struct bytes host = lease->host;
-	size_t size = found->size + (list >= LIST_FAILURES ? 2 : 1) * sequence_size(bytes_of(tries, sizeof tries));
+	struct bytes host = lease->host, error = control_error(self, parts->part[PART_KEY]);
+	size_t numbers = 1U + (list >= LIST_FAILURES) + (list == LIST_DELAYED);
+	size_t size = found->size + numbers * (1 + TYPE_NUMBER_SIZE);
 
-	type_put_u64(lease->tries, tries);
 	for (unsigned part = 0; part < PARTS; part++)
 		size += sequence_size(parts->part[part]);
-	if (size + sequence_size(host) + (list == LIST_ERRORS ? sequence_size(error) : 0) > LISTED_MAX) {
+	if (size + sequence_size(host) + (list >= LIST_ERRORS ? sequence_size(error) : 0) > LISTED_MAX) {
 		if (found->size > 0)
 			return false;
 		host.size = error.size = 0;
@@ -642,13 +643,13 @@ static bool list_job(enum held_list list, const struct parts *parts, const struc
 	for (unsigned part = 0; part < PARTS; part++)
 		sequence_put(found, parts->part[part]);
 	sequence_put(found, host);
-	sequence_put(found, bytes_of(tries, sizeof tries));
-	if (list >= LIST_FAILURES) {
-		type_put_u64(lease->renewals, failure);
-		sequence_put(found, bytes_of(failure, sizeof failure));
-	}
-	if (list == LIST_ERRORS)
+	put_number(found, lease->tries);
+	if (list >= LIST_FAILURES)
+		put_number(found, lease->renewals);
+	if (list >= LIST_ERRORS)
 		sequence_put(found, error);
+	if (list == LIST_DELAYED)
+		put_number(found, expiry_wall(self, parts->part[PART_KEY]));
 	return true;
 }
 
@@ -681,7 +682,7 @@ static bool next_held(struct held_keys *keys, struct bytes *out)
 /* after: the last key that was listed; NULL: none. */
 static void list_held(const struct collection *self, enum held_list list, const struct bytes *after, struct buffer *answer)
 {
-	bool failed = list != LIST_TAKEN, has_more = false;
+	bool failed = list != LIST_TAKEN && list != LIST_DELAYED, has_more = false;
 	struct held_keys keys = {.tree = {&self->holds, failed ? NULL : &self->due}};
 	struct buffer found = {0};
 	struct bytes key;
@@ -696,12 +697,14 @@ static void list_held(const struct collection *self, enum held_list list, const 
 		(void)hold_find(self, key, &lease);
 		if (entry == NULL || !hold_takes_out(self, key) || (lease.state == LEASE_FAILED) != failed)
 			continue;
+		if (list == LIST_DELAYED && lease.state != LEASE_BACKOFF && !expiry_has(self, key))
+			continue;
 		parts = pqueue_parts(entry);
-		has_more = found.size > COLLECTION_ENTRY_MAX / 2 ||
-			!list_job(list, &parts, &lease, control_error(self, key), &found);
+		has_more = found.size > COLLECTION_ENTRY_MAX / 2 || !list_job(self, list, &parts, &lease, &found);
 	}
-	answer_put(answer,
-		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1});
+	/* The details of the largest job may exceed COLLECTION_ANSWER_MAX by a few bytes. */
+	result_put(answer,
+		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1}, SIZE_MAX);
 	buffer_fini(&found);
 }
 
@@ -716,7 +719,7 @@ void pqueue_query_held(const struct collection *self, struct cbor *in, struct bu
 }
 
 /* [the last key that was listed, or null] */
-static void query_failed(const struct collection *self, enum held_list list, struct cbor *in, struct buffer *answer)
+static void query_details(const struct collection *self, enum held_list list, struct cbor *in, struct buffer *answer)
 {
 	bool has_after;
 	struct bytes after = call_optional(in, &has_after);
@@ -727,12 +730,17 @@ static void query_failed(const struct collection *self, enum held_list list, str
 
 void pqueue_query_failures(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
-	query_failed(self, LIST_FAILURES, in, answer);
+	query_details(self, LIST_FAILURES, in, answer);
 }
 
 void pqueue_query_errors(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
-	query_failed(self, LIST_ERRORS, in, answer);
+	query_details(self, LIST_ERRORS, in, answer);
+}
+
+void pqueue_query_delayed(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	query_details(self, LIST_DELAYED, in, answer);
 }
 
 /* [holder]. The key cannot select the job, because it may itself be too long for the result of the claim. */

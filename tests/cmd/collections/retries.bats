@@ -32,6 +32,16 @@ serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 	for range in 0 2s..1s 1s.. ..1s 1s..inf 31d; do run -64 mosaik pqueue edit jobs --backoff "$range"; done
 }
 
+@test "a job shows its last error during its backoff" {
+	serve --backoff 1h
+	mosaik pqueue push jobs 1 a x
+	mosaik pqueue work jobs -q -c 1 --persistent -- sh -c 'read -r _ id _ && echo "err $id no database" && cat'
+	[ "$(mosaik pqueue ls jobs --delayed -j | jq -r .last_error)" = 'no database' ]
+	mosaik pqueue retry jobs --now a
+	run -1 mosaik pqueue take jobs -- false
+	[ "$(mosaik pqueue ls jobs --delayed -j | jq -r .last_error)" = null ]
+}
+
 @test "a backoff survives a restart, and retry --now ends it without resetting the attempts" {
 	serve --data data --backoff 1h
 	local server=$pid began
@@ -46,6 +56,8 @@ serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 	serve --data data --backoff 1h
 	[ "$(member a state) $(member a ready_at)" = "delayed $ready_at" ]
 	[ "$(mosaik pqueue ls jobs --delayed -o key | xargs)" = 'a later' ]
+	mosaik pqueue ls jobs --delayed -j | jq -se --argjson at "$ready_at" \
+		'map([.status, .last_error]) == [[1, null], [null, null]] and .[0].ready_at == $at and .[1].ready_at > $at'
 	has_len 0 --running
 
 	run -1 mosaik pqueue retry jobs --now later

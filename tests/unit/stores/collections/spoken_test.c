@@ -415,6 +415,15 @@ static void say_batches(struct bytes many)
 	pqueue_lease_put(&leases, KEY, &holder);
 	pqueue_settle(&said, PQUEUE_FAILS, buffer_bytes(&leases), &(struct work_failure){65, true, 300, OTHER});
 	say_applied(&queue, "pqueue settle");
+	buffer_clear(&leases);
+	pqueue_lease_put(&leases, bytes_of_text("1000000000000000"), &holder);
+	pqueue_exchange(&said, buffer_bytes(&leases), &(struct lease_take){holder, false, 2, OTHER}, 2);
+	govern();
+	say_applied(&queue, "pqueue exchange");
+	pqueue_count(&said, PQUEUE_RUNNING_JOBS);
+	say_answered(&queue, "pqueue count");
+	pqueue_list_delayed(&said, NULL);
+	say_answered(&queue, "pqueue list delayed");
 	buffer_fini(&leases);
 	queue.ops->free(queue.self);
 }

@@ -13,19 +13,25 @@
 #include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/notice.h"
 #include "io/os/stdio.h"
+#include "stores/jobs/lazy_lease.h"
 
 /* A job needs up to three descriptors, and a guardian closes only the first 1024 of those that it inherits. */
 #define PARALLEL_MAX 256
 
 #define UNANSWERED "succeeded, but the acknowledgement was not answered; it may run again"
 
+struct runner { /* one for each command that may run at once */
+	struct command_slot command;
+	struct job_slot *job; /* from RUNNING to SWEEPING; the first of a batch; NULL: the runner is free */
+	struct lazy_lease lease; /* of a persistent command */
+};
+
 struct work {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct job_claim claim;
 	struct slot_command command;
-	struct command_slot *runner;    /* one for each command that may run at once */
-	struct job_slot **job;          /* of each runner, from RUNNING to SWEEPING; the first of a batch; NULL: it is free */
+	struct runner *runner;
 	size_t runners;
 	msec drain_at;                  /* -W, by the remote's clock */
 	int signal;       /* received, and not yet handled */
@@ -140,20 +146,27 @@ static void on_exit_of(struct work *work, const struct command_slot *runner, str
 			BREAKER_JOBS);
 }
 
-static void supervise(struct work *work, size_t number)
+/* Returns when the runner's command must be stopped. */
+static msec lease_of(const struct work *work, struct runner *runner)
 {
-	struct command_slot *runner = &work->runner[number];
-	struct job_slot *slot = work->job[number];
+	bool runs = runner->job != NULL && runner->job->state == JOB_RUNNING;
+	msec wanted = runs ? job_pool_stop_at(&work->claim.pool, runner->job) : MSEC_NEVER;
+
+	return work->command.style->protocol != WORKER_NONE ? lazy_lease_update(&runner->lease, guardian_clock(), wanted)
+							    : wanted;
+}
+
+static void supervise(struct work *work, struct runner *runner)
+{
+	struct job_slot *slot = runner->job;
 	struct guardian_end end;
 	bool is_done;
 
-	if (slot == NULL)
-		return;
-	if (slot->state == JOB_RUNNING && command_slot_turn(runner, job_pool_stop_at(&work->claim.pool, slot), &end)) {
-		command_slot_renew(runner, MSEC_NEVER);
-		on_exit_of(work, runner, slot, &end);
-	}
-	if (!job_batch_is_sweeping(slot, &is_done) || !command_slot_sweep(runner, is_done))
+	if (slot != NULL && slot->state == JOB_RUNNING && command_slot_turn(&runner->command, lease_of(work, runner), &end))
+		on_exit_of(work, &runner->command, slot, &end);
+	if (slot == NULL || slot->state != JOB_RUNNING)
+		command_slot_renew(&runner->command, lease_of(work, runner));
+	if (slot == NULL || !job_batch_is_sweeping(slot, &is_done) || !command_slot_sweep(&runner->command, is_done))
 		return;
 	for (const struct job_slot *job = slot; job != NULL; job = job->next) {
 		if (job->verdict == JOB_LOST && job->outcome != OUTCOME_MISMATCH) /* a job may reschedule or remove itself */
@@ -162,7 +175,7 @@ static void supervise(struct work *work, size_t number)
 			log_job(work, job, UNANSWERED);
 	}
 	job_pool_on_swept(slot);
-	work->job[number] = NULL;
+	runner->job = NULL;
 }
 
 /* ---- requests ---- */
@@ -284,16 +297,16 @@ static void step(struct work *work)
 	struct job_pool *pool = &work->claim.pool;
 
 	for (size_t i = 0; i < work->runners; i++)
-		supervise(work, i);
+		supervise(work, &work->runner[i]);
 	for (struct job_slot *slot; (slot = job_pool_start_next(pool, guardian_clock())) != NULL;) {
-		size_t number = 0;
+		struct runner *runner = work->runner;
 
-		while (number < work->runners && work->job[number] != NULL)
-			number++;
-		ASSERT(number < work->runners);
-		work->job[number] = slot;
-		job_command_work(&work->runner[number], pool, slot, work->invocation->settings->worker.framing);
-		supervise(work, number);
+		for (; runner->job != NULL; runner++)
+			ASSERT(runner + 1 < work->runner + work->runners);
+		runner->job = slot;
+		job_command_work(&runner->command, pool, slot, work->invocation->settings->worker.framing,
+			lease_of(work, runner));
+		supervise(work, runner);
 	}
 	job_claim_send(&work->claim);
 }
@@ -304,7 +317,8 @@ static bool await_event(struct work *work)
 	msec until = msec_min(job_pool_deadline(&work->claim.pool), work->abort_at);
 
 	for (size_t i = 0; i < work->runners; i++)
-		until = msec_min(until, command_slot_deadline(&work->runner[i]));
+		until = msec_min(until,
+			msec_min(command_slot_deadline(&work->runner[i].command), lazy_lease_deadline(&work->runner[i].lease)));
 	if (work->claim.pool.unused_at > guardian_clock())
 		until = msec_min(until, work->claim.pool.unused_at); /* for check_outage */
 	else if (unanswered_at(work) > guardian_clock())
@@ -318,9 +332,9 @@ static bool await_event(struct work *work)
 static int finish(struct work *work)
 {
 	for (size_t i = 0; i < work->runners; i++)
-		command_slot_stop(&work->runner[i]);
+		command_slot_stop(&work->runner[i].command);
 	for (size_t i = 0; i < work->runners; i++)
-		command_slot_fini(&work->runner[i]);
+		command_slot_fini(&work->runner[i].command);
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++) {
 		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
 			continue;
@@ -358,11 +372,10 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	job_claim_init_pool(&work->claim, work->remote, options);
 	work->runners = runners;
 	work->runner = memory_new(runners * sizeof *work->runner);
-	work->job = memory_new(runners * sizeof(struct job_slot *));
 	work->command = (struct slot_command){remote_runtime(work->remote), work->invocation->command, style,
 		LEASE_CLIENT_GRACE};
 	for (size_t i = 0; i < runners; i++)
-		command_slot_init(&work->runner[i], &work->command);
+		command_slot_init(&work->runner[i].command, &work->command);
 	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
 		receive(work);
@@ -374,7 +387,6 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	reader_watch_close(reader);
 	status = finish(work);
 	memory_free(work->runner);
-	memory_free((void *)work->job);
 	job_claim_fini(&work->claim);
 	return status;
 }

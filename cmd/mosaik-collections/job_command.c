@@ -92,7 +92,7 @@ static const char *frame_job(const struct command_style *style, enum framing fra
 }
 
 void job_command_work(struct command_slot *runner, const struct job_pool *pool, const struct job_slot *slot,
-	enum framing framing)
+	enum framing framing, msec stop_at)
 {
 	const struct command_style *style = runner->command->style;
 	struct buffer input = {0}, value = {0};
@@ -109,7 +109,7 @@ void job_command_work(struct command_slot *runner, const struct job_pool *pool, 
 	else /* a job has a lease, so its turn reports a failed start */
 		(void)command_slot_start(runner,
 			&(struct slot_job){.work = {slot->version, job_is_repeat(slot), buffer_bytes(&input)},
-				.stop_at = job_pool_stop_at(pool, slot),
+				.stop_at = stop_at,
 				.may_spare = true});
 	buffer_fini(&input);
 	buffer_fini(&value);

@@ -13,7 +13,7 @@ void job_command_start(struct lease_supervisor *command, const struct job_claim 
 	char *const *argv);
 /* The same for `work`, and the first slot of a batch. Call command_slot_turn before the loop next waits. */
 void job_command_work(struct command_slot *runner, const struct job_pool *pool, const struct job_slot *slot,
-	enum framing framing);
+	enum framing framing, msec stop_at);
 /* Returns the claim that --max, --attempts and --retry ask for. */
 struct lease_take job_command_take(const struct collection_settings *settings);
 /* Classifies the end of a job's command, regardless of its lease. */

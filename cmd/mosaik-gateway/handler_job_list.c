@@ -28,7 +28,9 @@ static enum pqueue_selection selection_of(const struct api_value *member)
 {
 	if (member[API_FAILED].name)
 		return PQUEUE_FAILED_JOBS;
-	return member[API_RUNNING].name ? PQUEUE_RUNNING_JOBS : member[API_DELAYED].name ? PQUEUE_DELAYED_JOBS : PQUEUE_TAKEN_JOBS;
+	return member[API_RUNNING].name    ? PQUEUE_RUNNING_JOBS
+		: member[API_DELAYED].name ? PQUEUE_DELAYED_JOBS
+					   : PQUEUE_TAKEN_JOBS;
 }
 
 static void start(struct task *task)

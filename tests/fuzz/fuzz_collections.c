@@ -10,6 +10,7 @@
 #include "core/base/memory.h"
 #include "stores/collections/change.h"
 #include "stores/collections/collection.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/result.h"
 #include "stores/collections/sequence.h"
@@ -127,6 +128,10 @@ static void decode(struct bytes bytes)
 		result_put(&again, &result, SIZE_MAX);
 		ASSERT(bytes_equal(buffer_bytes(&again), bytes));
 	}
+	for (struct bytes rest = bytes; pqueue_exchanged_next(&rest, &(uint64_t){0}, &result);)
+		continue;
+	for (struct bytes rest = bytes; pqueue_claimed_next(&rest, &(struct pqueue_claimed){0});)
+		continue;
 	buffer_clear(&again);
 	if (change_decode(bytes, &change) == OK) {
 		change_put(&again, &change);

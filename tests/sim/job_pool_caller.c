@@ -15,8 +15,9 @@ static void add_job(struct pool_world *world, const struct bytes part[PARTS], ui
 	if (caller->jobs == caller->count)
 		return;
 	caller->tries[caller->jobs] = attempt;
-	caller->attempt[caller->jobs++] =
-		(struct job_attempt){.job = key, .revision = bytes_get_be64(part[PART_VALUE].data), .token = token};
+	caller->attempt[caller->jobs++] = (struct job_attempt){.job = key,
+		.revision = bytes_get_be64(part[PART_VALUE].data),
+		.token = token};
 }
 
 static void on_first(struct pool_world *world, uint64_t token, const struct result *result)
@@ -66,7 +67,8 @@ static void on_settled(struct pool_world *world, const struct result *result)
 			"a settlement has removed the wrong jobs");
 		if (holds && caller->settlement == PQUEUE_FAILS)
 			job_world_commit_failure(world,
-				&(struct pool_intent){INTENT_FAILURE, caller->limit, attempt->job, caller->tries[i], caller->failure});
+				&(struct pool_intent){INTENT_FAILURE, caller->limit, attempt->job, caller->tries[i],
+					caller->failure});
 		if (holds && caller->settlement == PQUEUE_RENEWS)
 			attempt->stop_at = world->now + caller->span;
 		world->count[SETTLED] += holds;
@@ -92,7 +94,8 @@ static void put_settlement(struct pool_world *world, struct buffer *out)
 	struct buffer leases = {0};
 
 	caller->settlement = (enum pqueue_settlement)rng_below(&world->rng, PQUEUE_RELEASES + 1);
-	caller->failure = batch_failure((struct work_failure){1, has_fault(world, 2), MSEC_NEVER, bytes_of_text("bad")}, caller->jobs);
+	caller->failure = batch_failure((struct work_failure){1, has_fault(world, 2), MSEC_NEVER, bytes_of_text("bad")},
+		caller->jobs);
 	for (size_t i = 0; i < caller->jobs; i++)
 		if (caller->attempt[i].phase != ATTEMPT_RUNNING && caller->settlement == PQUEUE_ACKNOWLEDGES)
 			caller->settlement = PQUEUE_FAILS;
@@ -126,7 +129,8 @@ bool job_caller_request(struct pool_world *world, struct buffer *out)
 		put_claim(world, out);
 	} else if (caller->step == CALLER_CLAIMS_MORE) {
 		pqueue_claim_more(out,
-			&(struct pqueue_more){bytes_of(&caller->attempt[0].job, 1), caller->holder, false, caller->count, caller->span});
+			&(struct pqueue_more){bytes_of(&caller->attempt[0].job, 1), caller->holder, false, caller->count,
+				caller->span});
 	} else {
 		put_settlement(world, out);
 	}

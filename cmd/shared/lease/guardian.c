@@ -82,6 +82,7 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 	int status;
 
 	setpgid(0, 0);
+	arm_kill_switch(guard, getpid());
 	send_report(guard, &(struct guardian_report){.event = GUARDIAN_STARTED, .detail = getpid()});
 	if (is_foreground)
 		terminal_give(getpid());
@@ -102,6 +103,24 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 	status = command_failed(options->argv[0]);
 	send_report(guard, &(struct guardian_report){.event = GUARDIAN_EXEC_FAILED});
 	_exit(status);
+}
+
+/*
+ * A copy of our memory costs more than a short command, so a job's process borrows it until exec, as in os/child.c. Other
+ * commands may be stopped on the terminal before their exec, which must not block the guardian.
+ */
+static pid_t spawn_command(const struct guard *guard, bool is_foreground)
+{
+	const pid_t guardian = getpid();
+	pid_t pid;
+
+	if (guard->options->input)
+		pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
+	else
+		pid = fork();
+	if (pid == 0)
+		exec_command(guard, guardian, is_foreground); /* NOLINT(clang-analyzer-unix.Vfork) */
+	return pid;
 }
 
 /* A command under sudo runs as another user and cannot be signalled. Report that early, before the lock is released. */
@@ -318,7 +337,6 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 {
 	const struct guardian_options *options = guard->options;
 	bool has_input = !options->input || dup2(child_input_open(options->input), STDIN_FILENO) >= 0;
-	pid_t guardian = getpid();
 	bool is_ready = false;
 
 	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
@@ -333,15 +351,12 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 	end->lease_was_over = guardian_clock() >= guard->lease_until;
 	if (end->lease_was_over)
 		return false;
-	guard->command = is_ready ? fork() : -1;
-	if (guard->command == 0)
-		exec_command(guard, guardian, is_foreground);
+	guard->command = is_ready ? spawn_command(guard, is_foreground) : -1;
 	if (guard->command < 0) {
 		(void)command_failed(options->argv[0]);
 		return false;
 	}
 	setpgid(guard->command, guard->command); /* the command may not have done so yet, and signals need the group */
-	arm_kill_switch(guard, guard->command);
 	if (options->pipes) {   /* so that the caller notices when the command closes them */
 		close(STDIN_FILENO);
 		close(STDOUT_FILENO);

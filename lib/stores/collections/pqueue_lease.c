@@ -704,7 +704,8 @@ static void list_held(const struct collection *self, enum held_list list, const 
 	}
 	/* The details of the largest job may exceed COLLECTION_ANSWER_MAX by a few bytes. */
 	result_put(answer,
-		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1}, SIZE_MAX);
+		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1},
+		SIZE_MAX);
 	buffer_fini(&found);
 }
 

@@ -135,7 +135,7 @@ static struct world *open_world(size_t workers, struct job_pool_options options)
 {
 	struct world *w = memory_new(sizeof *w);
 
-	options.shape = (struct collection_shape){COLLECTION_PQUEUE, {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
+	options.shape = (struct collection_shape){.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 	options.exchanges = true;
 	w->queue = collection_new(&options.shape);
 	w->queue.ops->set_group(w->queue.self, &(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN, SKILL_V0_8, NULL});
@@ -149,7 +149,8 @@ static struct world *open_world(size_t workers, struct job_pool_options options)
 
 static struct world *open_busy_world(uint32_t attempts)
 {
-	struct world *w = open_world(1, (struct job_pool_options){.slots = SLOTS, .spare = PARALLEL, .take.tries_max = attempts});
+	struct world *w = open_world(1,
+		(struct job_pool_options){.slots = SLOTS, .spare = PARALLEL, .take.tries_max = attempts});
 
 	for (uint8_t key = 0; key < JOBS; key++)
 		push(w, "5", key);

@@ -115,7 +115,7 @@ static pid_t spawn_command(const struct guard *guard, bool is_foreground)
 	pid_t pid;
 
 	if (guard->options->input)
-		pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
+		pid = vfork(); /* NOLINT(*-insecureAPI.vfork,bugprone-unsafe-functions,cert-msc*) */
 	else
 		pid = fork();
 	if (pid == 0)

@@ -12,7 +12,7 @@
 #include "core/base/minmax.h"
 
 #define LOG_SHARE 16                 /* the log may reach this fraction of the stored snapshot's size */
-#define GROWTH_SHARE 2               /* and this fraction more, as far as the state has grown since */
+#define ENTRIES_SHARE 8              /* the overhead of its entries never exceeds this one, because they replay slowly */
 #define LOG_MEMORY_MAX (64u << 20)   /* bytes; older entries of a stored log are only on disk */
 
 /* ---- images ---- */
@@ -334,12 +334,12 @@ static uint64_t log_growth(const struct group *group)
 
 /*
  * A snapshot costs time in proportion to its size, so a larger one is written less often. It frees nothing of a log that has
- * only added data, so such a log may be longer.
+ * only added data, so such a log may be as large as the snapshot.
  */
 static bool has_log_grown(const struct group *group)
 {
 	bool is_scaled = group->options.durable && group->options.compact_entries == 0;
-	uint64_t share = kept_size(group) / LOG_SHARE + u64_min(state_growth(group), kept_size(group) / GROWTH_SHARE);
+	uint64_t share = kept_size(group) / LOG_SHARE + u64_min(state_growth(group), kept_size(group));
 	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
 
 	if (log_growth(group) > group_release_log_max(group))
@@ -347,7 +347,9 @@ static bool has_log_grown(const struct group *group)
 	/* Admission charges the growth in memory, until a snapshot shows what it takes on disk. */
 	if (u64_max(log_growth(group), state_growth(group)) > group_memory_disk_log_max(group) / 2)
 		return true;
-	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && (!is_scaled || log_growth(group) >= share);
+	if (size < GROUP_COMPACT_SIZE && entries < compact_entries(group))
+		return false;
+	return !is_scaled || log_growth(group) >= share || entries * RAFT_ENTRY_COST >= kept_size(group) / ENTRIES_SHARE;
 }
 
 /* A snapshot that cannot fit would stop all writes, including the deletions that make it fit. */

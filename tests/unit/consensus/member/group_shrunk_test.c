@@ -223,7 +223,7 @@ static void a_state_that_only_grows_is_stored_at_geometric_intervals(void **unus
 
 	(void)unused;
 	start_alone(&c, new_map);
-	c.node[0].group->kept_chunks = (48u << 20) / SNAPSHOT_CHUNK_SIZE;   /* the log may grow by 3 and 24 MiB */
+	c.node[0].group->kept_chunks = (25u << 20) / SNAPSHOT_CHUNK_SIZE;   /* the log may grow by 17/16 of that */
 	for (uint32_t i = 0; i < 2 * 26; i++)
 		put(&c, 0, i, 512u << 10);
 	cluster_run(&c, 100);

@@ -595,6 +595,35 @@ static void a_group_without_members_holds_no_records(void **state)
 	assert_int_equal(summary().backlog, 50);
 }
 
+static void the_compiled_pattern_of_a_group_is_in_the_account(void **state)
+{
+	struct memory_account *account = limit_memory(0);
+	struct buffer pattern = {0}, filter = {0};
+
+	(void)state;
+	for (size_t i = 0; i < 4 * 64 - 1; i++) /* 64 characters, each with four words of states */
+		*buffer_extend(&pattern, 1) = (uint8_t)(0x80 + i % 64);
+	assert_int_equal(criteria_encode(&(struct criterion){CRITERION_WILDCARD, bytes_of_text("k"), buffer_bytes(&pattern)}, 1,
+				 &filter),
+		OK);
+	delivery_set_capabilities(rig.replica[FIRST].delivery, criteria_needs(buffer_bytes(&filter)));
+	struct criteria *compiled;
+
+	assert_int_equal(criteria_new(buffer_bytes(&filter), &compiled), OK);
+	assert_true(criteria_memory(compiled) > 64 * 4 * sizeof(uint64_t));
+	run(1000);
+	uint64_t before = memory_account_part(account, MEMORY_FIXED);
+	struct consumer *member = consume((struct consumer_options){.room = 1, .criteria = buffer_bytes(&filter)});
+
+	run(1000);
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
+	run(1000);
+	assert_true(memory_account_part(account, MEMORY_FIXED) > before + criteria_memory(compiled) + KIB);
+	criteria_free(compiled);
+	buffer_fini(&pattern);
+	buffer_fini(&filter);
+}
+
 static void a_full_pool_keeps_the_attempts_of_dropped_records(void **state)
 {
 	(void)state;
@@ -846,6 +875,7 @@ int main(void)
 		TEST(a_consumer_keeps_its_offset_while_a_new_stream_awaits_its_restore),
 		TEST(a_busy_key_stays_within_the_pool_and_in_order),
 		TEST(a_group_without_members_holds_no_records),
+		TEST(the_compiled_pattern_of_a_group_is_in_the_account),
 		TEST(a_full_pool_keeps_the_attempts_of_dropped_records),
 		TEST(a_member_gets_its_dropped_records_back_after_an_election),
 		TEST(a_dropped_record_is_retried_while_the_group_waits_at_damage),

@@ -26,7 +26,7 @@ agree() {
 	mosaik-map put conf kept 1
 	mosaik-map put conf brief 2 --ttl 1h
 	mosaik-vec push list one
-	printf '\0\377' | mosaik-set add conf -
+	mosaik-set load conf --format dump <<<'{"key_b64":"AP8="}'
 	mosaik-set dump conf >set.before
 	mosaik-map put conf alive 3 --while -- mosaik-backup save all
 	mosaik-set clear conf

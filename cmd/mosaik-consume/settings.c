@@ -59,8 +59,8 @@ static const struct option_row rows[] = {
 		"read only from producers with TAG; repeatable"},
 	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", "MOSAIK_PREFIX", "select records that start with TEXT"},
 	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL,
-		"select JSON; also ~GLOB, != (true without FIELD),\n"
-		"and < <= > >= a number, ISO date or \"string\""},
+		"select JSON records; also != < <= > >= and ~GLOB;\n"
+		"!= also matches records without FIELD"},
 	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", "MOSAIK_PARALLEL", "run up to N commands at a time (default 1)"},
 	{0, "strict", OPTION_FLAG, FIELD(strict, bool), NULL, "MOSAIK_STRICT", "stop at the first missed record"},
 	{0, "producer", OPTION_TEXTS, FIELD(producers, struct texts), "PEER", "MOSAIK_PRODUCERS",

@@ -27,7 +27,7 @@ struct prefetch_member {
 enum prefetch_action {
 	PREFETCH_WAIT, /* there is no record, or no free command */
 	PREFETCH_START,
-	PREFETCH_RETURN /* report TASK_NOT_STARTED: the member stops, fails, is paused or runs a record alone, or lost its link */
+	PREFETCH_RETURN /* report TASK_NOT_STARTED: the member stops, fails, is paused, runs a record alone or lost its link */
 };
 
 void prefetch_fini(struct prefetch *prefetch);

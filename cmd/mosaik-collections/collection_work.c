@@ -20,7 +20,7 @@
 
 #define UNANSWERED "succeeded, but the acknowledgement was not answered; it may run again"
 
-struct runner { /* one for each command that may run at once */
+struct job_runner { /* one for each command that may run at once */
 	struct command_slot command;
 	struct job_slot *job; /* from RUNNING to SWEEPING; the first of a batch; NULL: the runner is free */
 	struct lazy_lease lease; /* of a persistent command */
@@ -31,7 +31,7 @@ struct work {
 	struct remote *remote;
 	struct job_claim claim;
 	struct slot_command command;
-	struct runner *runner;
+	struct job_runner *runner;
 	size_t runners;
 	msec drain_at;                  /* -W, by the remote's clock */
 	int signal;       /* received, and not yet handled */
@@ -147,7 +147,7 @@ static void on_exit_of(struct work *work, const struct command_slot *runner, str
 }
 
 /* Returns when the runner's command must be stopped. */
-static msec lease_of(const struct work *work, struct runner *runner)
+static msec lease_of(const struct work *work, struct job_runner *runner)
 {
 	bool runs = runner->job != NULL && runner->job->state == JOB_RUNNING;
 	msec wanted = runs ? job_pool_stop_at(&work->claim.pool, runner->job) : MSEC_NEVER;
@@ -156,7 +156,7 @@ static msec lease_of(const struct work *work, struct runner *runner)
 							    : wanted;
 }
 
-static void supervise(struct work *work, struct runner *runner)
+static void supervise(struct work *work, struct job_runner *runner)
 {
 	struct job_slot *slot = runner->job;
 	struct guardian_end end;
@@ -299,7 +299,7 @@ static void step(struct work *work)
 	for (size_t i = 0; i < work->runners; i++)
 		supervise(work, &work->runner[i]);
 	for (struct job_slot *slot; (slot = job_pool_start_next(pool, guardian_clock())) != NULL;) {
-		struct runner *runner = work->runner;
+		struct job_runner *runner = work->runner;
 
 		for (; runner->job != NULL; runner++)
 			ASSERT(runner + 1 < work->runner + work->runners);

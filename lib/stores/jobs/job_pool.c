@@ -1,7 +1,7 @@
 /*
  * job_pool.c - see job_pool.h.
  *
- * An empty claim is a log entry too. So the pool has one request for jobs in flight, and after an empty one it waits for a change.
+ * An empty claim is a log entry too. So the pool has one request for jobs in flight, sent when ready_jobs.h allows.
  * For batches without exchanges it sends a burst of claims, which doubles while they all find a job.
  */
 #include "stores/jobs/job_pool_internal.h"

@@ -107,7 +107,7 @@ struct job_pool { /* the driver may read every field */
 	uint64_t claims, started;
 	size_t window; /* claims to send at once. Each job adds one; 0: the last claim has found none */
 	size_t burst; /* of those, the ones that are still to be sent */
-	bool has_waited; /* the next batch has, since the queue was last seen without a pause; so it starts only after a query */
+	bool has_waited; /* a pause may have begun while the next batch waited, so it starts only after a query */
 	msec check_at; /* when that query is due; MSEC_NEVER: the batch is not ready for it */
 	msec batch_at; /* when batch.wait ends for the next batch; MSEC_NEVER: it is not running */
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
@@ -122,7 +122,7 @@ void job_pool_fini(struct job_pool *pool);
 /* ---- requests ---- */
 
 enum job_request { JOB_REQUEST_NONE, JOB_REQUEST_COMMAND, JOB_REQUEST_QUERY };
-/* Appends the request that is due for this slot, if any; it claims jobs only if the slot is then CLAIMING. Call job_pool_sent next. */
+/* Appends the slot's due request, if any. It claims jobs only if the slot is then CLAIMING. Call job_pool_sent next. */
 enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out);
 void job_pool_sent(struct job_pool *pool, msec now, struct job_slot *slot, uint64_t ticket); /* ticket 0: it was not sent */
 

@@ -52,7 +52,9 @@ static struct target target_of(const struct streams *streams, link_id id)
 
 void source_report_carried(struct source *source, struct outbox *out)
 {
-	if (source->leaders == NULL || !source->consumer->options.runs_commands || source_is_ordered(source) ||
+	const struct consumer_options *options = &source->consumer->options;
+
+	if (source->leaders == NULL || options->room == 0 || !options->runs_commands || source_is_ordered(source) ||
 		!stream_link_has_0_8(source->link))
 		return;
 	uint64_t links = read_state_carried_links(source->read);

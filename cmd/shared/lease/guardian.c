@@ -82,7 +82,6 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 	int status;
 
 	setpgid(0, 0);
-	arm_kill_switch(guard, getpid());
 	send_report(guard, &(struct guardian_report){.event = GUARDIAN_STARTED, .detail = getpid()});
 	if (is_foreground)
 		terminal_give(getpid());
@@ -357,6 +356,7 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 		return false;
 	}
 	setpgid(guard->command, guard->command); /* the command may not have done so yet, and signals need the group */
+	arm_kill_switch(guard, guard->command);
 	if (options->pipes) {   /* so that the caller notices when the command closes them */
 		close(STDIN_FILENO);
 		close(STDOUT_FILENO);

@@ -119,8 +119,6 @@ static void on_exit_of(struct work *work, const struct command_slot *runner, str
 {
 	if (slot->part[PART_VALUE].size > 0) /* an empty job does not show whether the command reads */
 		record_argument_check_read(work->invocation->command, end);
-	if (work->claim.pool.options.batch.size > 0)
-		record_argument_check_batch(work->invocation->command, end);
 	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
 	struct work_failure failure = command_slot_failure(runner, end->status);
 	bool was_slowed = breaker_is_open(&work->claim.pool.breaker);

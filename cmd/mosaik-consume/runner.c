@@ -298,8 +298,6 @@ static void finish(struct runner *runner, struct started *started, struct guardi
 	if (has_timed_out)
 		end = (struct guardian_end){.status = JOB_TIMEOUT_STATUS};
 	record_argument_check_read(runner->command.argv, &end);
-	if (runs_batches(runner))
-		record_argument_check_batch(runner->command.argv, &end);
 	record->result = result_of(runner, started, &end, has_timed_out);
 	if (record->result == TASK_FAILED) {
 		describe_failure(record, command_slot_failure(&started->slot, end.status), size_of_run(runner, started));

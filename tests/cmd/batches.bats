@@ -58,12 +58,12 @@ has_failed() { [ "$(failed | jq -c "$1" | tr -d '\n')" = "$2" ]; } # FILTER RESU
 	for_kinds fills plain stream queue
 }
 
-@test "a command that reads only a part of its batch causes a warning" {
+@test "status 0 does not acknowledge a batch that the command has read only in part" {
+	has_seen_all() { [ "$(sort -u seen)" = $'a\nb\nc\nd' ]; }
 	check() {
 		offer a b c d
-		"${worker[@]}" --batch 2 --batch-wait 1h -c 2 -- cat 2>whole.err
-		"${worker[@]}" --batch 2 --batch-wait 1h -c 2 -- sh -c 'read -r line' 2>part.err
-		[[ $(<part.err) == *'only a part of its batch'* && $(<whole.err) != *'only a part'* ]]
+		background "${worker[@]}" --batch 4 -- sh -c 'read -r line; echo "$line" >>seen'
+		eventually has_seen_all
 	}
 	for_kinds check stream queue
 }

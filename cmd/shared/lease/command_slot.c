@@ -96,7 +96,7 @@ static bool reap_child(struct command_slot *slot, struct guardian_end *end)
 	return true;
 }
 
-bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_end *end)
+static bool has_ended(struct command_slot *slot, msec stop_at, struct guardian_end *end)
 {
 	if (slot->refusal != NULL) {
 		*end = (struct guardian_end){.status = EXIT_DATA};
@@ -112,6 +112,19 @@ bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_
 	if (!lease_supervisor_turn(&slot->leased))
 		return false;
 	*end = slot->leased.end;
+	return true;
+}
+
+/* Status 0 would also acknowledge the jobs that the command has not read. */
+bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_end *end)
+{
+	if (!has_ended(slot, stop_at, end))
+		return false;
+	if (slot->command->style->batch.size > 0 && end->status == 0 && !end->lease_was_over &&
+		end->reading == CHILD_READ_PART) {
+		slot->refusal = "the command read only a part of its batch";
+		end->status = EXIT_DATA;
+	}
 	return true;
 }
 

@@ -21,7 +21,7 @@ struct slot_command { /* borrowed until command_slot_fini */
 
 struct command_slot { /* the caller may read `refusal` */
 	const struct slot_command *command;
-	const char *refusal; /* why the last job was not passed to the command; NULL: it was */
+	const char *refusal; /* why the command did not get all of the last job; NULL: it did */
 	struct child *child;
 	struct lease_supervisor leased;
 	struct persistent_command *persistent; /* NULL: the command is not persistent */

@@ -93,13 +93,3 @@ void record_argument_check_read(char *const *argv, const struct guardian_end *en
 			return;
 	warn(UNREAD, argv[0]);
 }
-
-void record_argument_check_batch(char *const *argv, const struct guardian_end *end)
-{
-	static bool has_warned;
-
-	if (has_warned || end->status != 0 || end->lease_was_over || end->reading != CHILD_READ_PART)
-		return;
-	has_warned = true;
-	warn("'%s' read only a part of its batch, but its status 0 acknowledges all of it; let it read to the end", argv[0]);
-}

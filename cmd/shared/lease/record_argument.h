@@ -16,7 +16,5 @@ void record_argument_check_placeholder(char *const *argv, bool is_appended);
 void record_argument_check_loop(char *const *argv); /* for a job without a line feed, which a shell loop would skip */
 /* Warns if the first command to succeed has ignored its record. */
 void record_argument_check_read(char *const *argv, const struct guardian_end *end);
-/* Warns once if a command has succeeded without reading all of its batch. */
-void record_argument_check_batch(char *const *argv, const struct guardian_end *end);
 
 #endif

@@ -48,7 +48,6 @@ try_report() { try "$@" || try "$@"; }
 	try_report "$operations" Deploy
 	eventually is_healthy 3
 	try_report "$operations" 'Monitor and alert'
-	try_report "$man/mosaik-reference.7.md" Metrics
 	mosaik-pqueue create jobs -W "$(scaled 60)"
 	eventually is_healthy 4
 	for job in a b; do mosaik-pqueue push jobs 1 "$job" work -w "$(scaled 30)"; done

@@ -562,6 +562,8 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	members a b c -- --data %NAME.data
 	mosaik-group propose g - < <(seq 1 10) >/dev/null
 	kill -KILL "$pid_c"
+	status_of "$pid_c"
+	find c.data -name commit -delete   # the hint that an idle member writes
 	kill -STOP "$pid_a" "$pid_b"
 	member c --expect 3 --data c.data
 	eventually mosaik-group log g --local

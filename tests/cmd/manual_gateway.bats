@@ -53,10 +53,10 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 	eventually grep -qxF "{'b': b'\\xff'}" config.out
 
 	sed -n '/^# billing\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-guide.7.md" >billing.py
-	printf '%s\n' x 7 | mosaik-produce --replicated orders
+	printf '%s\n' x '{"user":"ann"}' | mosaik-produce --replicated orders
 	background python3 billing.py >billing.out
-	eventually grep -qx 'billed 7' billing.out
-	mosaik-stream failed orders -j | grep 'invalid literal'
+	eventually grep -qx 'billed ann' billing.out
+	mosaik-stream failed orders -j | grep 'Expecting value'
 
 	background python3 leader.py >one 2>one.err
 	first=$pid

@@ -217,3 +217,12 @@ claim() {
 	mosaik pqueue resume jobs
 	[ "$(mosaik pqueue take jobs -w 30s -- printenv MOSAIK_KEY MOSAIK_TRY | xargs)" = 'waiting 2' ]
 }
+
+@test "stored exchanges open from the log, and the error of a job in its backoff from a snapshot" {
+	tar -xzf "$BATS_TEST_DIRNAME/../../stores/exchanges-1.tar.gz" --no-same-owner
+	use_sample_network stored
+	serve --data data
+	[ "$(mosaik pqueue ls jobs --delayed -j -w "$(scaled 20)" | jq -r '.key, .last_error' | xargs)" = 'a early g late' ]
+	[ "$(mosaik pqueue ls jobs -o key)" = h ]
+	has_info entries 3
+}

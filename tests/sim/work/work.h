@@ -10,7 +10,7 @@
  *      workload.c        the content after every position of every lineage; the state that members replicate
  *
  * Values are numbers, and each is written only once. On the wire a value is eight bytes, and then as many others as
- * its number says.
+ * its number says. A map with increments has decimal values instead.
  */
 #ifndef TESTS_SIM_WORK_H
 #define TESTS_SIM_WORK_H
@@ -26,6 +26,7 @@
 #define WORK_MANY 4
 #define WORK_PRIORITIES 8
 #define WORK_KEYS_MAX 64
+#define WORK_AMOUNT_SHIFT 28             /* an increment adds its value shifted by this, so no sum equals a value that is put */
 
 struct work_shape {
 	struct collection_shape shape;
@@ -33,11 +34,12 @@ struct work_shape {
 	size_t ballast;                  /* most bytes in a value after its number; < 62 KiB */
 	bool holds;                      /* some entries are held, or have a time to live: mostly the last WORK_QUIET keys, */
 	bool restores;                   /* some commands restore a backup */
+	bool increments;                 /* map: some commands add to a value */
 };
 #define WORK_QUIET 4                     /* which others seldom touch, so that time can tell */
 
 enum work_verb {
-	WORK_PUT, WORK_PUT_MANY, WORK_REMOVE, WORK_REMOVE_MANY, WORK_CLEAR, WORK_CAS, WORK_TRANSACTION,
+	WORK_PUT, WORK_PUT_MANY, WORK_REMOVE, WORK_REMOVE_MANY, WORK_CLEAR, WORK_CAS, WORK_TRANSACTION, WORK_INCREMENT,
 	WORK_PUSH, WORK_PUSH_FRONT, WORK_POP, WORK_POP_FRONT, WORK_INSERT, WORK_REMOVE_AT, WORK_SWAP, WORK_TRUNCATE,
 	WORK_SET_PRIORITY, WORK_SET_VALUE, WORK_REMOVE_RANGE, WORK_TAKE_MIN, WORK_TAKE_MAX,
 	WORK_HOLD, WORK_PUT_FOR, WORK_RENEW, WORK_END, WORK_BACK,

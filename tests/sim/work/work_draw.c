@@ -1,6 +1,7 @@
 /* work_draw.c - see work.h. */
 #include "tests/sim/work/work.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -42,7 +43,13 @@ static size_t filling(const struct work_shape *shape, uint64_t value)
 void work_put_value(const struct work_shape *shape, uint64_t value, struct buffer *out)
 {
 	size_t size = filling(shape, value);
+	char text[24];
 
+	if (shape->increments) {
+		snprintf(text, sizeof(text), "%" PRIu64, value);
+		buffer_append(out, bytes_of_text(text));
+		return;
+	}
 	for (int i = NUMBER_SIZE; i-- > 0;)
 		*buffer_extend(out, 1) = (uint8_t)(value >> 8 * i);
 	if (size > 0)
@@ -53,6 +60,11 @@ uint64_t work_value_of(const struct work_shape *shape, struct bytes value)
 {
 	uint64_t number = 0;
 
+	if (shape->increments) {
+		for (size_t i = 0; i < value.size; i++)
+			number = number * 10 + (uint64_t)(value.data[i] - '0');
+		return number;
+	}
 	if (value.size < NUMBER_SIZE)
 		return WORK_NONE;
 	for (int i = 0; i < NUMBER_SIZE; i++)
@@ -177,6 +189,8 @@ struct work_op work_draw_command(struct rng *rng, const struct work_shape *shape
 		op.verb = kind == COLLECTION_VEC && rng_below(rng, 2) == 0 ? WORK_TRUNCATE : WORK_CLEAR;
 	if (kind == COLLECTION_VEC && seen->count > LONG_VEC && rng_below(rng, 2) == 0)
 		op.verb = WORK_TRUNCATE;
+	if (shape->increments && op.verb == WORK_PUT && rng_below(rng, 3) > 0)
+		op.verb = WORK_INCREMENT;
 	/* Beyond the end, too. */
 	op.index = rng_below(rng, seen->count + 4);
 	op.other = rng_below(rng, seen->count + 4);
@@ -293,6 +307,9 @@ static void encode_map(const struct work_op *op, const struct wire *wire, struct
 		break;
 	case WORK_TRANSACTION:
 		map_transaction(out, buffer_bytes(&wire->many));
+		break;
+	case WORK_INCREMENT:
+		map_increment(out, key, value);
 		break;
 	case WORK_GET:
 		map_get(out, key);
@@ -509,7 +526,7 @@ void work_encode(const struct work_shape *shape, const struct work_op *op, struc
 
 	work_put_priority(shape, op->with.priority, &wire.priority);
 	work_put_key(op->with.key, &wire.key);
-	work_put_value(shape, op->with.value, &wire.value);
+	work_put_value(shape, op->with.value << (op->verb == WORK_INCREMENT ? WORK_AMOUNT_SHIFT : 0), &wire.value);
 	work_put_value(shape, op->expected, &wire.expected);
 	if (op->verb == WORK_TRANSACTION)
 		put_steps(shape, op, &wire, &wire.many);

@@ -59,6 +59,15 @@ static void swaps(struct view *view, uint64_t key, uint64_t value, uint64_t befo
 	add(view, key, (struct linear_op){.kind = LINEAR_SWAP, .value = held(view, value), .result = held(view, before)});
 }
 
+/* sum: ignored if the increment is pending. */
+static void increments(struct view *view, uint64_t sum)
+{
+	const struct work_item *with = &view->seen->op.with;
+
+	add(view, with->key,
+		(struct linear_op){.kind = LINEAR_ADD, .value = with->value << WORK_AMOUNT_SHIFT, .result = sum, .blind = is_pending(view)});
+}
+
 static void removes(struct view *view, uint64_t key)
 {
 	add(view, key, (struct linear_op){.kind = LINEAR_DELETE, .blind = true});
@@ -142,6 +151,9 @@ static void pending_command(struct view *view)
 	case WORK_CAS:
 		add(view, op->with.key, (struct linear_op){.kind = LINEAR_CAS, .expected = op->expected,
 			.value = op->with.value, .blind = true});
+		break;
+	case WORK_INCREMENT:
+		increments(view, 0);
 		break;
 	case WORK_REMOVE:
 	case WORK_END:
@@ -304,6 +316,9 @@ static void command(struct view *view, const struct result *result)
 	case WORK_TRANSACTION:
 		transacted(view, result);
 		break;
+	case WORK_INCREMENT:
+		increments(view, value_told(view, result));
+		break;
 	case WORK_CLEAR:
 		of_all(view, done ? removes : is_absent);
 		break;
@@ -337,16 +352,13 @@ static void command(struct view *view, const struct result *result)
 			held_for_now(view, result);
 		break;
 	case WORK_REMOVE:
-		if (done)
-			taken(view, result);
-		else
-			reads(view, op->with.key, WORK_NONE);
-		break;
 	case WORK_POP:
 	case WORK_POP_FRONT:
 	case WORK_REMOVE_AT:
 		if (done)
 			taken(view, result);
+		else if (op->verb == WORK_REMOVE)
+			reads(view, op->with.key, WORK_NONE);
 		break;
 	default:                         /* SWAP, TRUNCATE: which elements is not told; RENEW, BACK: it stays */
 		break;

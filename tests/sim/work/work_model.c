@@ -233,6 +233,20 @@ static void do_transaction(struct step *step)
 	step_answer(step, OUTCOME_DONE, changed);
 }
 
+/* The entry keeps its lease or TTL. */
+static void do_increment(struct step *step)
+{
+	size_t at = work_find(step->content, step->op->with.key);
+
+	if (at == step->content->count) {
+		content_put(step->content, &(struct work_item){.key = step->op->with.key});
+		at = work_find(step->content, step->op->with.key);
+	}
+	step->content->item[at].value += step->op->with.value << WORK_AMOUNT_SHIFT;
+	step_answer(step, OUTCOME_DONE, 1);
+	step_tell_value(step, step->content->item[at].value);
+}
+
 /* ---- vec ---- */
 
 static void insert_at(struct step *step, uint64_t at)
@@ -517,6 +531,9 @@ static void apply_command(struct step *step)
 		break;
 	case WORK_TRANSACTION:
 		do_transaction(step);
+		break;
+	case WORK_INCREMENT:
+		do_increment(step);
 		break;
 	case WORK_PUSH:
 		insert_at(step, count);

@@ -174,6 +174,21 @@ static void a_swap_sees_what_was_there(void **unused)
 	assert_int_equal(verdict(&map, &history), LINEAR_VIOLATED);
 }
 
+static void an_increment_is_not_applied_twice(void **unused)
+{
+	const struct work_shape counters = {.shape = map.shape, .keys = map.keys, .increments = true};
+	const struct work_item by = {.key = 1, .value = 7};
+	const struct work_seen unknown = seen(WORK_INCREMENT, by, 1, LINEAR_PENDING), next = seen(WORK_INCREMENT, by, 3, 4);
+	struct linear_history history = {0};
+
+	(void)unused;
+	for (uint64_t times = 0; times <= 2; times++) {
+		work_project(&counters, &unknown, NULL, &history);
+		tell(&counters, &history, &next, &(struct work_item){.key = 1, .value = times * by.value << WORK_AMOUNT_SHIFT});
+		assert_int_equal(verdict(&counters, &history), times < 2 ? LINEAR_OK : LINEAR_VIOLATED);
+	}
+}
+
 static void a_clear_leaves_nothing(void **unused)
 {
 	const struct work_item item = {.key = 1, .value = 7};
@@ -211,6 +226,7 @@ int main(void)
 		cmocka_unit_test(one_item_is_not_taken_twice),
 		cmocka_unit_test(what_was_taken_in_doubt_may_be_gone_and_may_be_there),
 		cmocka_unit_test(a_swap_sees_what_was_there),
+		cmocka_unit_test(an_increment_is_not_applied_twice),
 		cmocka_unit_test(a_clear_leaves_nothing),
 		cmocka_unit_test(one_element_is_not_popped_twice),
 	};

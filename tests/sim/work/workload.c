@@ -11,6 +11,7 @@
 #define LINEAGES_MAX 64
 #define NAME_SIZE 8
 #define LARGE 40000
+#define SMALL 100                        /* bytes of ballast; decimal values have none, so they replace only small ones */
 
 #define DUE (UINT64_C(1) << 63)          /* names of commands that the leader made */
 #define CHANCE_RESTORES 25               /* of a hundred collections */
@@ -86,6 +87,7 @@ struct workload *workload_draw(uint64_t seed, const char *name, size_t ballast)
 		.keys = collection_has(kind, PART_KEY) ? 2 + rng_below(&rng, 20) : 1,
 		.ballast = large && ballast < LARGE ? LARGE : ballast,
 	};
+	workload->shape.increments = kind == COLLECTION_MAP && of_bytes && workload->shape.ballast < SMALL;
 	holds = kind == COLLECTION_MAP || kind == COLLECTION_SET || kind == COLLECTION_PQUEUE;
 	workload->may_hold = holds && rng_below(&rng, 100) < CHANCE_HOLDS;
 	workload->may_restore = rng_below(&rng, 100) < CHANCE_RESTORES;

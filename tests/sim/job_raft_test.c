@@ -1,5 +1,5 @@
 /*
- * job_raft_test.c - job pools and an operator against a queue in a real Raft group; see "Jobs" in README.md.
+ * job_raft_test.c - job pools, a caller of the gateway and an operator against a queue in real Raft; see "Jobs" in README.md.
  *
  * The model follows the log: it checks each command when the first member applies it.
  */
@@ -9,12 +9,14 @@
 #include <stdio.h>
 
 #include "consensus/member/group_gate.h"
+#include "consensus/member/group_settings.h"
 #include "core/wire/cbor.h"
 #include "core/wire/level.h"
 #include "stores/collections/change.h"
 #include "stores/collections/export.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_wire.h"
+#include "stores/collections/pqueue_workers.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/staging.h"
 #include "stores/jobs/job_pool.h"
@@ -26,15 +28,37 @@
 #define SLOTS 6
 #define JOBS 12
 #define BAD_JOB 0 /* its command rejects it */
-#define FAULTS_FOR 60000 /* msec, as are the next two */
+#define EDITS_MAX 32
+#define BACKOFF_STEP 150 /* msec, as are the next three; the backoff of the nth edit is n steps */
+#define FAULTS_FOR 60000
 #define SETTLED_WITHIN 400000
 #define WORKER_STEP 10
 #define WALL_AHEAD 1700000000000 /* of the members, as in cluster_options */
 
-enum counter { COMPLETED, REJECTED, DELAYED, EXCHANGES, BATCHED, PAUSES, RESTORES, CRASHES, CUTS, DEATHS, COUNTERS };
+enum counter {
+	COMPLETED,
+	REJECTED,
+	EXHAUSTED,
+	DELAYED,
+	EXCHANGES,
+	BATCHED,
+	CLAIMED_MORE,
+	SETTLED,
+	SETTLED_LATE,
+	EDITS,
+	EDITED_TERMS,
+	PAUSES,
+	RESTORES,
+	CRASHES,
+	CUTS,
+	DEATHS,
+	COUNTERS
+};
 
-static const char *const counter_name[COUNTERS] = {"completed jobs", "rejected jobs", "claims after a backoff", "exchanges",
-	"jobs in batches", "pauses", "restores", "crashes of members", "partitions", "deaths of workers"};
+static const char *const counter_name[COUNTERS] = {"completed jobs", "rejected jobs", "jobs without attempts",
+	"claims after a backoff", "exchanges", "jobs in batches", "further jobs of the caller", "settled leases",
+	"expired leases in settlements", "edits", "claims after an edit", "pauses", "restores", "crashes of members",
+	"partitions", "deaths of workers"};
 
 static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 
@@ -42,7 +66,10 @@ struct raft_job {
 	enum { JOB_IS_ABSENT, JOB_IS_OPEN, JOB_HAS_FAILED } state;
 	bool has_succeeded; /* since it was last absent */
 	bool is_running;
+	bool shares_rejection; /* its latest attempt ran beside BAD_JOB */
+	bool may_be_replaced; /* by a push with an unknown outcome */
 	uint64_t token;
+	uint64_t claims, claims_max; /* since it was pushed; the queue's attempts at the latest claim, or 0 */
 	msec due_at; /* since 1970; 0: it has no backoff */
 };
 
@@ -54,6 +81,27 @@ struct raft_worker {
 	bool is_woken;
 };
 
+struct raft_proposal {
+	size_t member;
+	uint64_t incarnation;
+	uint64_t ticket; /* 0: none */
+	msec sent_at;
+};
+
+/* It claims several jobs under one holder, and renews or ends them together. It may act after its leases have expired. */
+struct raft_caller {
+	enum { CALLER_CLAIMS, CALLER_CLAIMS_MORE, CALLER_SETTLES } step;
+	struct id holder;
+	uint32_t span;
+	uint8_t key[SLOTS];
+	uint64_t token[SLOTS];
+	size_t jobs;
+	bool is_working;
+	msec stop_at;
+	enum pqueue_settlement settlement;
+	struct raft_proposal proposal;
+};
+
 /* A state has no context for the wrapper of its `apply`. */
 static struct raft_world {
 	struct cluster cluster;
@@ -62,10 +110,15 @@ static struct raft_world {
 	const struct state_ops *real_ops;
 	struct raft_job job[JOBS];
 	struct raft_worker worker[WORKERS];
+	struct raft_caller caller;
+	struct retry_policy policy; /* of the last edit in the log */
+	unsigned edits; /* that were proposed */
+	bool is_edit_applied[EDITS_MAX + 1];
 	unsigned changes[MEMBERS]; /* that each member has reported */
 	uint64_t position; /* of the last command that was checked */
 	bool is_paused;
 	size_t victim; /* the member that is down or cut off; MEMBERS: none */
+	msec workers_at; /* until then, jobs pile up for the caller's batches */
 	msec heals_at, upgrades_at, faults_until;
 	uint64_t *count;
 	bool is_verbose;
@@ -113,18 +166,40 @@ static void check_change(const struct change *change)
 		require(job->state == JOB_IS_OPEN, "a failed or finished job was claimed");
 		world.count[DELAYED] += job->due_at > 0;
 		job->due_at = 0;
+		job->claims++;
+		job->claims_max = world.policy.attempts;
+		job->shares_rejection = false;
 	} else if (change->op == CHANGE_DONE) {
 		require(job->has_succeeded, "a job was removed before its command had succeeded");
 		job->state = JOB_IS_ABSENT;
 		job->has_succeeded = false;
 		world.count[COMPLETED]++;
 	} else if (change->op == CHANGE_FAILED) {
-		require(change->key.data[0] == BAD_JOB, "a good job has failed beside a bad one");
+		bool is_bad = change->key.data[0] == BAD_JOB;
+
+		require(is_bad || !job->shares_rejection, "a good job has failed beside a bad one");
+		require(is_bad || (job->claims_max > 0 && job->claims >= job->claims_max),
+			"a job has failed before its last attempt");
 		job->state = JOB_HAS_FAILED;
-		world.count[REJECTED]++;
+		world.count[is_bad ? REJECTED : EXHAUSTED]++;
 	} else if (change->op == CHANGE_PUT) {
+		job->claims = job->state == JOB_IS_ABSENT ? 0 : job->claims;
 		job->state = JOB_IS_OPEN;
 	}
+}
+
+static void check_terms(struct bytes encoded)
+{
+	struct pqueue_terms terms;
+	struct result result;
+
+	(void)world.ops.take_token(&encoded);
+	if (world.policy.backoff.first == 0 || result_decode(encoded, &result) != OK || !pqueue_terms_read(&result, &terms))
+		return;
+	require(terms.backoff == world.policy.backoff.first, "a claim does not have the backoff of the last edit");
+	require(terms.attempts_max == 0 || terms.attempts_max == world.policy.attempts,
+		"a claim does not have the attempts of the last edit");
+	world.count[EDITED_TERMS]++;
 }
 
 static void check_job(const void *queue, uint8_t key)
@@ -150,6 +225,7 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	struct buffer own = {0};
 	struct change change;
 	struct cbor in;
+	const size_t before = result->size;
 
 	world.real_ops->apply(self, moment, command, result, &own);
 	if (changes != NULL)
@@ -165,8 +241,23 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 		}
 		for (uint8_t key = 0; key < JOBS; key++)
 			check_job(self, key);
+		check_terms(bytes_of(result->data + before, result->size - before));
 	}
 	buffer_fini(&own);
+}
+
+/* Other members and snapshots repeat an edit. Its backoff identifies it. */
+static bool configure(void *self, const struct store_settings *edit)
+{
+	const struct retry_policy policy = store_settings_retry_policy(edit);
+	size_t number = (size_t)(policy.backoff.first / BACKOFF_STEP);
+
+	if (number > 0 && !world.is_edit_applied[number]) {
+		world.is_edit_applied[number] = true;
+		world.policy = policy;
+		world.count[EDITS]++;
+	}
+	return world.real_ops->configure(self, edit);
 }
 
 static struct state new_queue(void)
@@ -176,11 +267,22 @@ static struct state new_queue(void)
 	world.real_ops = queue.ops;
 	world.ops = *queue.ops;
 	world.ops.apply = apply;
+	world.ops.configure = configure;
 	queue.ops = &world.ops;
 	return queue;
 }
 
-/* ---- workers ---- */
+static void begin_attempt(uint8_t key, uint64_t token)
+{
+	struct raft_job *job = &world.job[key];
+
+	require(!job->is_running, "two attempts of a job overlap");
+	require(token > job->token, "a fencing token did not increase");
+	job->is_running = true;
+	job->token = token;
+}
+
+/* ---- proposals ---- */
 
 static size_t any_member(void)
 {
@@ -188,6 +290,40 @@ static size_t any_member(void)
 
 	return world.cluster.node[member].group != NULL ? member : (member + 1) % MEMBERS;
 }
+
+/* Frees the command. */
+static struct raft_proposal propose(size_t member, struct buffer *command)
+{
+	struct cluster *cluster = &world.cluster;
+	const struct node *node = &cluster->node[member];
+	const struct raft_proposal proposal = {member, node->incarnation, ++cluster->last_ticket, cluster->now};
+
+	if (node->group != NULL)
+		group_propose(node->group, cluster->now, proposal.ticket, buffer_bytes(command));
+	buffer_fini(command);
+	return proposal;
+}
+
+static bool is_pending(const struct raft_proposal *proposal)
+{
+	const struct node *node = &world.cluster.node[proposal->member];
+
+	return node->result[proposal->ticket].answers == 0 && node->group != NULL &&
+		node->incarnation == proposal->incarnation && world.cluster.now < proposal->sent_at + SETTLED_WITHIN;
+}
+
+/* Returns whether the command is known to have had the outcome DONE. *token: of a claim. */
+static bool read_result(const struct raft_proposal *proposal, uint64_t *token, struct result *out)
+{
+	const struct outcome_told *told = &world.cluster.node[proposal->member].result[proposal->ticket];
+
+	if (told->answers == 0 || told->reason != OK)
+		return false;
+	*token = told->position;
+	return result_decode(blob_bytes(told->bytes), out) == OK && out->outcome == OUTCOME_DONE;
+}
+
+/* ---- workers ---- */
 
 static void connect_worker(struct raft_worker *worker)
 {
@@ -205,7 +341,7 @@ static void start_worker(struct raft_worker *worker)
 		options.batch = (struct batch_options){.size = SLOTS / (1 + below(2)), .wait = (msec)below(2) * 500};
 	else
 		options.spare = SLOTS / 2;
-	options.take.tries_max = PQUEUE_UNLIMITED;
+	options.take.tries_max = below(3) == 0 ? PQUEUE_UNLIMITED : 0;
 	bytes_put_be64(options.take.holder.byte + 8, rng_next(&world.rng));
 	job_pool_init(&worker->pool, &options);
 	connect_worker(worker);
@@ -231,12 +367,7 @@ static void start_command(struct raft_worker *worker, const struct job_slot *fir
 {
 	worker->ends_at[first - worker->pool.slot] = world.cluster.now + (msec)below(has_fault(8) ? 15000 : 500);
 	for (const struct job_slot *slot = first; slot != NULL; slot = slot->next) {
-		struct raft_job *job = &world.job[slot->part[PART_KEY].data[0]];
-
-		require(!job->is_running, "two attempts of a job overlap");
-		require(slot->version > job->token, "a fencing token did not increase");
-		job->is_running = true;
-		job->token = slot->version;
+		begin_attempt(slot->part[PART_KEY].data[0], slot->version);
 		world.count[BATCHED] += first->next != NULL;
 	}
 }
@@ -252,10 +383,12 @@ static void supervise(struct raft_worker *worker, struct job_slot *first)
 		return;
 	for (const struct job_slot *slot = first; slot != NULL; slot = slot->next)
 		failure.is_rejected |= slot->part[PART_KEY].data[0] == BAD_JOB;
+	for (const struct job_slot *slot = first; slot != NULL; slot = slot->next)
+		world.job[slot->part[PART_KEY].data[0]].shares_rejection = failure.is_rejected;
 	enum job_exit how = failure.is_rejected || has_fault(6) ? JOB_EXIT_FAILURE : JOB_EXIT_SUCCESS;
 
 	how = is_killed ? JOB_EXIT_LEASE_OVER : how;
-	failure.delay = (msec)below(4000);
+	failure.delay = below(2) == 0 ? MSEC_NEVER : (msec)below(4000);
 	end_processes(first, how);
 	job_pool_on_exit(&worker->pool, now, first, how, &failure);
 	worker->is_woken = true;
@@ -326,6 +459,117 @@ static void observe(struct cluster *cluster, const struct group_fact *fact)
 		world.changes[n] = cluster->node[n].facts[GROUP_CHANGED];
 }
 
+/* ---- the caller ---- */
+
+static void stop_work(struct raft_caller *caller)
+{
+	for (size_t i = 0; caller->is_working && i < caller->jobs; i++)
+		world.job[caller->key[i]].is_running = false;
+	caller->is_working = false;
+}
+
+static void add_job(struct raft_caller *caller, struct bytes key, uint64_t token)
+{
+	ASSERT(caller->jobs < SLOTS);
+	caller->key[caller->jobs] = key.data[0];
+	caller->token[caller->jobs++] = token;
+}
+
+static void on_more(struct raft_caller *caller, struct bytes rest)
+{
+	for (struct pqueue_claimed job; pqueue_claimed_next(&rest, &job); world.count[CLAIMED_MORE]++)
+		add_job(caller, job.part[PART_KEY], job.token);
+	caller->step = CALLER_SETTLES;
+	caller->stop_at = caller->proposal.sent_at + caller->span;
+	caller->is_working = world.cluster.now < caller->stop_at;
+	for (size_t i = 0; caller->is_working && i < caller->jobs; i++)
+		begin_attempt(caller->key[i], caller->token[i]);
+}
+
+static void on_settled(struct raft_caller *caller, struct bytes held)
+{
+	bool all_hold = true;
+
+	ASSERT(held.size == caller->jobs);
+	for (size_t i = 0; i < caller->jobs; i++) {
+		require(held.data[i] || world.cluster.now >= caller->stop_at || world.job[caller->key[i]].may_be_replaced,
+			"a valid lease was refused");
+		world.count[held.data[i] ? SETTLED : SETTLED_LATE]++;
+		all_hold &= held.data[i];
+	}
+	if (caller->settlement == PQUEUE_RENEWS && all_hold)
+		caller->stop_at = caller->proposal.sent_at + caller->span;
+	else
+		caller->step = CALLER_CLAIMS;
+}
+
+/* After an error, and until the upgrade has ended, the caller lets its leases expire. */
+static void on_caller_result(struct raft_caller *caller)
+{
+	struct pqueue_terms terms;
+	struct result result;
+	uint64_t token;
+
+	if (!read_result(&caller->proposal, &token, &result)) {
+		caller->step = CALLER_CLAIMS;
+	} else if (caller->step == CALLER_SETTLES) {
+		on_settled(caller, result.value[0]);
+	} else if (caller->step == CALLER_CLAIMS_MORE) {
+		on_more(caller, result.value[0]);
+	} else if (result.values == PARTS && pqueue_terms_read(&result, &terms)) {
+		add_job(caller, result.value[PART_KEY], token);
+		caller->step = CALLER_CLAIMS_MORE;
+	}
+	caller->proposal.ticket = 0;
+}
+
+/* A caller whose time is up has stopped its work, and so has nothing to acknowledge. */
+static void put_settlement(struct raft_caller *caller, struct buffer *out)
+{
+	struct work_failure failure = WORK_FAILURE(1);
+	struct buffer leases = {0};
+
+	failure.is_rejected = caller->is_working && memchr(caller->key, BAD_JOB, caller->jobs) != NULL;
+	caller->settlement = below(2) == 0 ? PQUEUE_ACKNOWLEDGES : (enum pqueue_settlement)below(PQUEUE_RELEASES + 1);
+	if (caller->settlement == PQUEUE_ACKNOWLEDGES && (failure.is_rejected || !caller->is_working))
+		caller->settlement = PQUEUE_FAILS;
+	for (size_t i = 0; i < caller->jobs; i++) {
+		pqueue_lease_put(&leases, bytes_of(&caller->key[i], 1), &caller->holder);
+		world.job[caller->key[i]].has_succeeded |= caller->settlement == PQUEUE_ACKNOWLEDGES;
+		world.job[caller->key[i]].shares_rejection |= failure.is_rejected;
+	}
+	if (caller->settlement != PQUEUE_RENEWS)
+		stop_work(caller);
+	failure = batch_failure(failure, caller->jobs);
+	pqueue_settle(out, caller->settlement, buffer_bytes(&leases), &failure);
+	buffer_fini(&leases);
+}
+
+static void run_caller(struct raft_caller *caller)
+{
+	struct buffer command = {0};
+
+	if (caller->proposal.ticket != 0 && !is_pending(&caller->proposal))
+		on_caller_result(caller);
+	if (caller->step == CALLER_CLAIMS || world.cluster.now >= caller->stop_at)
+		stop_work(caller);
+	if (caller->proposal.ticket != 0 || !has_fault(caller->step == CALLER_SETTLES ? 60 : 5))
+		return;
+	if (caller->step == CALLER_CLAIMS) {
+		*caller = (struct raft_caller){.span = 1000 + (uint32_t)below(LEASE_DURATION)};
+		bytes_put_be64(caller->holder.byte + 8, rng_next(&world.rng));
+		pqueue_tag_holder(&caller->holder, YIELD_NOTHING);
+		lease_claim(&command, &(struct lease_take){.holder = caller->holder}, false);
+	} else if (caller->step == CALLER_CLAIMS_MORE) {
+		pqueue_claim_more(&command,
+			&(struct pqueue_more){bytes_of(caller->key, 1), caller->holder, false, 2 + below(SLOTS - 1),
+				caller->span});
+	} else {
+		put_settlement(caller, &command);
+	}
+	caller->proposal = propose(any_member(), &command);
+}
+
 /* ---- faults and time ---- */
 
 static void inject_faults(void)
@@ -361,7 +605,8 @@ static void run_for(msec span)
 {
 	for (msec until = world.cluster.now + span; world.cluster.now < until;) {
 		inject_faults();
-		for (size_t i = 0; i < WORKERS; i++)
+		run_caller(&world.caller);
+		for (size_t i = 0; i < WORKERS && world.cluster.now >= world.workers_at; i++)
 			run_worker(&world.worker[i]);
 		cluster_run(&world.cluster, WORKER_STEP);
 	}
@@ -372,20 +617,34 @@ static void run_for(msec span)
 /* Frees the command. Returns whether it is known to have had the outcome DONE. */
 static bool perform(size_t member, struct buffer *command)
 {
-	struct cluster *cluster = &world.cluster;
-	const struct node *node = &cluster->node[member];
-	const struct outcome_told *told = &node->result[++cluster->last_ticket];
-	const uint64_t incarnation = node->incarnation;
+	const struct raft_proposal proposal = propose(member, command);
 	struct result result;
+	uint64_t token;
 
-	if (node->group != NULL)
-		group_propose(node->group, cluster->now, cluster->last_ticket, buffer_bytes(command));
-	buffer_fini(command);
-	for (msec until = cluster->now + SETTLED_WITHIN;
-		told->answers == 0 && node->group != NULL && node->incarnation == incarnation && cluster->now < until;)
+	while (is_pending(&proposal))
 		run_for(WORKER_STEP);
-	return told->answers > 0 && told->reason == OK && result_decode(blob_bytes(told->bytes), &result) == OK &&
-		result.outcome == OUTCOME_DONE;
+	return read_result(&proposal, &token, &result);
+}
+
+static void edit(size_t member)
+{
+	const msec backoff = (msec)++world.edits * BACKOFF_STEP;
+	const struct store_settings settings = {.named = SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF),
+		.attempts = below(4) == 0 ? RETRY_UNLIMITED : 1 + below(4),
+		.backoff = {backoff, backoff}};
+	struct buffer command = {0};
+
+	settings_edit_encode(&settings, &command);
+	(void)perform(member, &command);
+}
+
+static void push(uint8_t key)
+{
+	struct buffer command = {0};
+
+	pqueue_push(&command, &(struct pqueue_entry){.key = bytes_of(&key, 1)});
+	if (!perform(any_member(), &command))
+		world.job[key].may_be_replaced = true;
 }
 
 /* The queue refuses a restore while a job runs, and the pause keeps its jobs as they are in the backup. */
@@ -425,15 +684,16 @@ static void run_operator(void)
 		pqueue_pause(&command);
 		if (perform(any_member(), &command)) {
 			world.count[PAUSES]++;
-			run_for((msec)below(3000));
+			run_for((msec)below(below(3) == 0 ? 15000 : 3000));
 			restore(any_member());
 		}
+	} else if (world.edits < EDITS_MAX && has_fault(20)) {
+		edit(any_member());
 	} else if (world.is_paused) {
 		pqueue_resume(&command);
 		(void)perform(any_member(), &command);
 	} else if (world.job[key].state != JOB_IS_OPEN && has_fault(1)) {
-		pqueue_push(&command, &(struct pqueue_entry){.key = bytes_of(&key, 1)});
-		(void)perform(any_member(), &command);
+		push(key);
 	}
 }
 
@@ -453,7 +713,11 @@ static void check_replicas(void)
 
 	for (size_t n = 0; n < MEMBERS; n++) {
 		const struct state *queue = group_state(world.cluster.node[n].group);
+		const struct retry_policy policy = store_settings_retry_policy(
+			&group_settings_logged(world.cluster.node[n].group)->values);
 
+		require(policy.attempts == world.policy.attempts && backoff_range_equal(policy.backoff, world.policy.backoff),
+			"a member does not have the settings of the last edit");
 		hash[n] = queue->ops->hash(queue->self);
 		require(id_equal(&hash[n], &hash[0]), "the replicas differ");
 	}
@@ -474,6 +738,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	}
 	CLUSTER_UNTIL(cluster, cluster_has_voters(cluster, MEMBERS), 20000);
 	world.upgrades_at = cluster->now + (msec)below(FAULTS_FOR / 4);
+	world.workers_at = cluster->now + (msec)below(2) * FAULTS_FOR / 2;
 	world.faults_until = cluster->now + FAULTS_FOR;
 	for (size_t i = 0; i < WORKERS; i++)
 		start_worker(&world.worker[i]);
@@ -484,7 +749,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		require(cluster->now < world.faults_until + SETTLED_WITHIN, "a job remains after the faults");
 	}
 	run_for(LEASE_DURATION);
-	check_replicas();
+	if (!world.failure)
+		check_replicas();
 	cluster->observe = NULL;
 	for (size_t i = 0; i < WORKERS; i++)
 		kill_worker(&world.worker[i]);

@@ -126,15 +126,15 @@ stalled() {
 	[ "$(marked)" = 3 ]
 }
 
-@test "a command that succeeds after the signal is acknowledged, and one that fails uses no retry" {
+@test "a command that got the signal is not acknowledged even with status 0, and uses no retry" {
 	seq 2 >in
 	serve in --retry 1 --undelivered failed
 	background mosaik-consume --as crew -P 2 s -- sh -c 'read -r n; trap "exit $((n - 1))" TERM; touch "busy$n"; tail -f /dev/null & wait'
 	eventually test -e busy1 -a -e busy2
 	stop "$pid"
 	drain --as crew
-	[ "$(rest)" = 2 ]
-	[ "$(marked)" = 2 ]
+	[ "$(rest | sort | xargs)" = '1 2' ]
+	[ "$(marked | sort | xargs)" = '1 2' ]
 	[ ! -s failed ]
 }
 

@@ -194,22 +194,23 @@ stop_host() { # NUMBER TERM|KILL|STOP
 
 @test "after a total outage, a partial load and an acknowledged job have their true statuses" {
 	local server loader worker
-	mkfifo lines
+	mkfifo lines gate
 	ready mosaik-pqueue serve q -q --lan --expect 1 --data d </dev/null
 	server=$pid
 	background mosaik-pqueue load q <>lines 2>said
 	loader=$pid
 	printf '1\tk\tv\n' >lines
 	background mosaik-pqueue take q -w "$(scaled 30)" -W "$(scaled 60)" -- \
-		sh -c 'trap "touch stopped; exit 0" TERM; touch began; tail -f /dev/null & wait'
+		sh -c 'touch began; cat gate; touch finished'
 	worker=$pid
 	eventually test -e began
 	kill "$server"
 	status_of "$server"
+	echo >gate
 	status_of "$loader"
 	[ "$exit_status" = 124 ]
 	grep -q 'lines 1 to 1 are in' said
-	eventually test -e stopped
+	eventually test -e finished
 	ready mosaik-pqueue serve q -q --lan --expect 1 --data d </dev/null
 	status_of "$worker"
 	[ "$exit_status" = 0 ]

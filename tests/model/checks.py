@@ -154,6 +154,8 @@ class Path:
             elif not run.running and run.status != 0:
                 yield run.exited, run.exited, delay
         process = first.process
+        if stop_time(process) and self.reader.command and not self.reader.persistent:
+            yield stop_time(process), INFINITY, SLACK       # a command that got the signal is not acknowledged
         # Output is acknowledged by batch, so an interrupted write repeats the start of its batch.
         if stopped_abruptly(process) or process.broken or (stop_time(process) and (self.reader.pipe or delay == INFINITY)):
             yield 0, INFINITY, INFINITY

@@ -90,6 +90,9 @@ static bool reap_child(struct command_slot *slot, struct guardian_end *end)
 	*end = (struct guardian_end){.status = 0};
 	if (!child_has_ended(slot->child, &end->status))
 		return false;
+	if (end->status == 0 && slot->stop_signal != 0) /* as under a guardian */
+		end->status = 128 + slot->stop_signal;
+	slot->stop_signal = 0;
 	end->reading = child_reading_of(slot->child);
 	child_free(slot->child);
 	slot->child = NULL;
@@ -152,12 +155,16 @@ void command_slot_idle_turn(struct command_slot *slot)
 
 void command_slot_signal(struct command_slot *slot, int signal_number)
 {
-	if (slot->persistent != NULL)
+	int status;
+
+	if (slot->persistent != NULL) {
 		persistent_command_signal(slot->persistent, signal_number);
-	else if (slot->child != NULL)
-		child_signal(slot->child, signal_number);
-	else
+	} else if (slot->child == NULL) {
 		slot->leased.signal = signal_number;
+	} else if (!child_has_ended(slot->child, &status)) {
+		child_signal(slot->child, signal_number);
+		slot->stop_signal = signal_number;
+	}
 }
 
 msec command_slot_deadline(const struct command_slot *slot)

@@ -23,6 +23,7 @@ struct command_slot { /* the caller may read `refusal` */
 	const struct slot_command *command;
 	const char *refusal; /* why the command did not get all of the last job; NULL: it did */
 	struct child *child;
+	int stop_signal; /* that `child` was sent; 0: none */
 	struct lease_supervisor leased;
 	struct persistent_command *persistent; /* NULL: the command is not persistent */
 };
@@ -55,6 +56,7 @@ bool command_slot_sweep(struct command_slot *slot, bool spares);
 /* Between jobs: moves the time at which a persistent process is stopped. */
 void command_slot_renew(struct command_slot *slot, msec stop_at);
 void command_slot_idle_turn(struct command_slot *slot); /* between jobs: collects a persistent process that has exited */
+/* Asks the command to end. Its job then fails even with status 0, unless a persistent process still replies. */
 void command_slot_signal(struct command_slot *slot, int signal_number);
 msec command_slot_deadline(const struct command_slot *slot);
 

@@ -35,7 +35,7 @@ struct guard {
 	bool lease_was_over;
 	bool has_ended;        /* the command has exited; other processes of its group may remain */
 	bool left_others;
-	bool was_stopped;      /* the caller passed on a signal that asks the command to end */
+	int stop_signal;       /* the last signal of the caller that asked the command to end; 0: none */
 	bool awaits_verdict;   /* the command succeeded and its end was reported; the rest of its group still runs */
 	bool is_spared;
 	bool cannot_end;       /* the command runs as another user */
@@ -149,7 +149,7 @@ static void send_signal(struct guard *guard, int number)
 /* A lock's command may leave descendants outside its group only if it exits under its lease, and not because of a signal. */
 static size_t signal_escaped(const struct guard *guard, int number)
 {
-	bool was_interrupted = guard->lease_was_over || guard->was_stopped || (guard->has_ended && guard->status > 128);
+	bool was_interrupted = guard->lease_was_over || guard->stop_signal != 0 || (guard->has_ended && guard->status > 128);
 
 	return was_interrupted || guard->options->may_spare || guard->options->pipes
 		? descendants_signal(guard->command, number)
@@ -206,7 +206,8 @@ static void read_order(struct guard *guard, msec now)
 	(void)group_exists(guard);
 	if (order.signal != 0)
 		send_signal(guard, order.signal);
-	guard->was_stopped |= order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP;
+	if (order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP)
+		guard->stop_signal = order.signal;
 	guard->is_spared |= order.spares && !is_ending(guard);
 }
 
@@ -215,6 +216,16 @@ static void command_stopped(const struct guard *guard, int signal_number)
 {
 	if (!guard->lease_was_over)
 		send_report(guard, &(struct guardian_report){.event = GUARDIAN_STOPPED, .detail = signal_number});
+}
+
+/* A script that traps the signal can exit with 0 before its job is done, so a job that was told to end has not succeeded. */
+static int status_of(const struct guard *guard, int status)
+{
+	const int stop_signal = guard->lease_was_over ? SIGTERM : guard->stop_signal;
+
+	if (WIFSIGNALED(status))
+		return 128 + WTERMSIG(status);
+	return WEXITSTATUS(status) == 0 && guard->options->input && stop_signal != 0 ? 128 + stop_signal : WEXITSTATUS(status);
 }
 
 /* Reaps the command and its orphaned descendants; see PR_SET_CHILD_SUBREAPER. */
@@ -230,7 +241,7 @@ static void reap(struct guard *guard)
 			command_stopped(guard, WSTOPSIG(status));
 		} else if (pid == guard->command) {
 			guard->has_ended = true;
-			guard->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+			guard->status = status_of(guard, status);
 		}
 	}
 }
@@ -261,10 +272,10 @@ static void wait_for_events(struct guard *guard, msec due)
 		at.it_value = (struct timespec){due / 1000, due % 1000 * 1000000 + 1};
 	(void)timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &at, NULL);
 	(void)poll(wait, 3, -1);
+	if (wait[1].revents != 0) /* first, so that a signal does not count for a command that has already exited */
+		reap(guard);
 	if (wait[0].revents != 0)
 		read_order(guard, guardian_clock());
-	if (wait[1].revents != 0)
-		reap(guard);
 }
 
 /* The command has exited under its lease, but its group is not empty. */

@@ -64,6 +64,22 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 	prints '{"priority":2,"key":"other","value":"y"}' mosaik-pqueue dump q
 }
 
+@test "a job that the worker has stopped returns to the queue, even if its command exits with 0" {
+	replicas pqueue q a
+	trapping=(sh -c 'trap "exit 0" TERM; touch busy; tail -f /dev/null & wait')
+	mosaik-pqueue push q 1 k v
+	for verb in take 'work --drain 0'; do
+		rm -f busy
+		# shellcheck disable=SC2086  # a verb with its option
+		background mosaik-pqueue $verb q -- "${trapping[@]}"
+		eventually test -e busy
+		kill "$pid"
+		status_of "$pid"
+		[ "$exit_status" = 143 ]
+		prints 1 mosaik-pqueue len q
+	done
+}
+
 @test "a timeout is a failed attempt, and a failed job keeps its status and time in a backup" {
 	replicas pqueue q a
 	hang=(sh -c 'trap "exit 0" TERM; cat <>silence & wait')

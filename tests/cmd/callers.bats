@@ -77,9 +77,9 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 	for worker in 'mosaik-pqueue take $s' 'mosaik-pqueue work $s -c 1'; do
 		row queue "$worker -- echo ran >out" 0 'did not read the record' 'out; values' ran
 		row queue "$worker -- echo {} >out" 0 '{} is not replaced' 'out; values' '{}'
-		row queue "$worker -- sh -c 'while read -r j; do :; done'" 0 'skips a job' values ''
+		row queue "$worker -- sh -c 'while read -r j; do :; done'" 64 'skips a job' values old
 	done
-	row queue 'mosaik-pqueue work $s -c 1 --arg -- sh -c :' 0 'add the word sh' values ''
+	row queue 'mosaik-pqueue work $s -c 1 --arg -- sh -c :' 64 'add the word sh' values old
 	row queue 'mosaik-pqueue work $s -c 1 --retry 0 -- sh -c ./nosuch' 0 'marking it as failed' \
 		'mosaik-pqueue dump $s | jq -r .mosaik.state' failed
 	for worker in 'mosaik-consume -e $s' 'mosaik-consume -e --as g $s'; do

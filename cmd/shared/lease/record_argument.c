@@ -45,7 +45,8 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 void record_argument_check_loop(char *const *argv)
 {
 	static const char advice[] = "'read' fails on stdin and skips a job, which has no line feed; "
-				     "use $(cat), 'read j || [ \"$j\" ]', or work -F lines";
+				     "use $(cat), 'read j || [ \"$j\" ]', or work -F lines. "
+				     "If the loop reads something else, use work -F raw";
 	struct stat about;
 	regex_t loop;
 
@@ -60,7 +61,7 @@ void record_argument_check_loop(char *const *argv)
 		const char *text = is_file ? (const char *)script.data : *argv;
 		/* After a redirection, the loop may read something other than the job. */
 		if (regexec(&loop, text, 0, NULL, 0) == 0 && (!strstr(text, "done <") || strstr(text, "/dev/stdin")))
-			warn("%s", advice);
+			usage_error("%s", advice);
 		buffer_fini(&script);
 	}
 	regfree(&loop);
@@ -70,7 +71,7 @@ void record_argument_check_placeholder(char *const *argv, bool is_appended)
 {
 	if (is_appended && argv[0] && options_has_word("sh bash dash", basename(argv[0])) && argv[1] && argv[2] && !argv[3] &&
 		strcmp(argv[1], "-c") == 0 && !strstr(argv[2], "$0") && !strstr(argv[2], "${0") && !strstr(argv[2], "MOSAIK_"))
-		warn("--arg makes the record $0 of this script; for $1, add the word sh after the script");
+		usage_error("--arg makes the record $0 of this script; for $1, add the word sh after the script");
 	for (; *argv && !options_has_word("xargs parallel find jq", basename(*argv)); argv++) {
 		if (strcmp(*argv, "{}") == 0) {
 			warn("{} is not replaced: --arg appends the record to the command; for a literal {}, use sh -c");

@@ -11,9 +11,10 @@
  * *failure is static text with the reason. That is a failed attempt with status 65.
  */
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure);
-/* Warns if the command would not see its record: it has a {}, or is a script that ignores $0. */
+/* Exits with status 64 for a script that gets its record as $0 and ignores it. Warns of a {}, which may be meant literally. */
 void record_argument_check_placeholder(char *const *argv, bool is_appended);
-void record_argument_check_loop(char *const *argv); /* for a job without a line feed, which a shell loop would skip */
+/* Exits with status 64 for a shell loop over stdin, which would skip a job without a line feed. */
+void record_argument_check_loop(char *const *argv);
 /* Warns if the first command to succeed has ignored its record. */
 void record_argument_check_read(char *const *argv, const struct guardian_end *end);
 

@@ -114,7 +114,7 @@ static pid_t spawn_command(const struct guard *guard, bool is_foreground)
 	pid_t pid;
 
 	if (guard->options->input)
-		pid = vfork(); /* NOLINT(*-insecureAPI.vfork,bugprone-unsafe-functions,cert-msc*) */
+		pid = vfork(); /* NOLINT(*.insecureAPI.vfork,bugprone-unsafe-functions,cert-msc*) */
 	else
 		pid = fork();
 	if (pid == 0)

@@ -3,8 +3,8 @@
 
 msec lazy_lease_update(struct lazy_lease *lease, msec now, msec wanted)
 {
-	lease->is_behind =
-		wanted > lease->until && lease->until > now + LAZY_LEASE_MARGIN && now < lease->changed_at + LAZY_LEASE_DELAY;
+	lease->is_behind = wanted > lease->until && lease->until > now + LAZY_LEASE_MARGIN &&
+		now < lease->changed_at + LAZY_LEASE_DELAY;
 	if (!lease->is_behind && wanted != lease->until)
 		*lease = (struct lazy_lease){.until = wanted, .changed_at = now};
 	return lease->until;

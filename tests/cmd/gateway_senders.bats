@@ -16,7 +16,7 @@ sender() {
 	token=$(openssl rand -hex 32)
 	(umask 077 && echo "$token $3" >tokens)
 	ready mosaik-gateway --listen 127.0.0.1:0 --token-file tokens -W "$(scaled 30)" >url
-	sed -n "/^# $2\$/,/^\.Ed/p" "$BATS_TEST_DIRNAME/../../man/mosaik-gateway.1" |
+	sed -En "/^# $2\$/,/^(\.Ed|\`{3})/p" "$BATS_TEST_DIRNAME"/../../man/mosaik-{gateway.1,guide.7.md} |
 		sed "\$d; s|127.0.0.1:6680|$(cut -d / -f 3 url)|; s|TOKEN|$token|" >"$2"
 	grep -q "$token" "$2"
 }

@@ -190,10 +190,13 @@ has_voter_set() {
 	answer=$("${@:2}" -o voters,voters_up,changing) && [ "$answer" = "$1"$'\t'"$1"$'\t'no ]
 }
 
+# copy_running DIRECTORY COPY: fails if the process renames a file during the copy, so call it with `eventually`.
+copy_running() { rm -rf "$2" && cp -a "$1" "$2"; }
+
 # has_stored VERSION DIRECTORY RECOVER_COMMAND...: the data directory would have that version after a kill. A read does not show
 # this, because a member may apply a committed entry before its own disk has it.
 has_stored() {
-	rm -rf stored.copy && cp -a "$2" stored.copy || return
+	copy_running "$2" stored.copy || return
 	[[ $("${@:3}" --data stored.copy 2>&1) == *"is at version $1 here"* ]]
 }
 

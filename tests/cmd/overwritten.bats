@@ -27,7 +27,7 @@ refuses_after_overwrite() {
 @test "the same after a copy that was taken while it ran" {
 	replicas map bank a -- --data d
 	mosaik-map put bank first 1
-	cp -a d backup
+	eventually copy_running d backup
 	refuses_after_overwrite
 }
 
@@ -35,7 +35,7 @@ refuses_after_overwrite() {
 	replicas map bank a b c -- --data d%NAME
 	eventually replicas_vote a b c
 	mosaik-map put bank first 1
-	cp -a da backup
+	eventually copy_running da backup
 	mosaik-map put bank second 2
 	eventually grep -rqa second da
 	cp -a backup/. da/

@@ -194,7 +194,8 @@ load gateway
 		    ("400", request("", host, "Content-Length: 0", "Content-Length: 99")),
 		    ("400( 400)?", request(plain, host, "Content-Length: 11, 5")),  # libmicrohttpd 0.9.75 repeats its own refusal
 		    ("400", request(plain, host, length, "Transfer-Encoding : chunked")),
-		    ("400( 400)?", request(plain, host, "Content-Len: 11", " gth")),  # libmicrohttpd 1.0 unfolds it
+		    # libmicrohttpd 1.0 unfolds this into an unknown field, so the body is empty, and its text starts the next method.
+		    ("400( 405)?", request(plain, host, "Content-Len: 11", " gth")),
 		    ("400", request(chunks, host, length, chunked)),
 		    ("400", request(chunks, host, chunked, "Transfer-Encoding: identity")),
 		    ("400", request(chunks, host, chunked + ", gzip")),

@@ -86,7 +86,7 @@ static enum member_condition condition_of(const struct group *group, const struc
 	return peer && peer->in_raft ? group_condition(group, &(struct member){*id, peer->hello.incarnation}) : CONDITION_DOWN;
 }
 
-/* A voter that is down cannot stand in for one that is short of space. Without a quorum, no write succeeds anyway. */
+/* A voter that is down cannot replace one that is short of space. Without a quorum, no write succeeds anyway. */
 static void review_disks(struct group *group)
 {
 	const struct voters *voters = &group->voters.incoming;

@@ -266,7 +266,8 @@ static void observe_group(struct known_stores *known, const struct card *card, c
 	char unnamed[sizeof UNNAMED + ID_SHORT_SIZE] = UNNAMED;
 	const char *listed = card_name(card, group);
 
-	id_format_short(group, unnamed + strlen(UNNAMED));
+	if (!listed)
+		id_format_short(group, unnamed + strlen(UNNAMED));
 	if (!listed || !group_name_is_internal(listed))
 		observe(known, group,
 			(struct listing_of){card, KNOWN_STORE, listed ? listed : unnamed, known_origin_of(card, group)});

@@ -456,10 +456,12 @@ static bool may_grow(const struct move_planner *planner, const struct pool_recor
 static enum move_verdict plan_improvement(struct move_planner *planner, struct pool_record *record, size_t misplaced)
 {
 	bool grows = may_grow(planner, record);
+
+	if ((!grows && misplaced == NO_HOST) || pool_record_is_moving(record) || pool_record_has_line(record, LINE_IGNORED))
+		return MOVE_NONE;
 	const struct pool_view view = pool_view_look(planner->registry, &record->spec);
 
-	if ((!grows && misplaced == NO_HOST) || pool_record_is_moving(record) || !has_all_hosts(&view, record) ||
-		pool_record_has_line(record, LINE_IGNORED))
+	if (!has_all_hosts(&view, record))
 		return MOVE_NONE;
 	size_t source = grows ? NO_HOST : misplaced;
 	const struct pool_candidate *target = choose_target(planner, &view, record, source);

@@ -1,6 +1,8 @@
 /*
  * store_test.c - what a store promises it still has after it was opened again; what is damaged is set aside.
  */
+#include <sys/resource.h>
+
 #include "disk/raftlog/store_judge.h"
 #include "store_bench.h"
 
@@ -14,6 +16,27 @@ static void a_new_store_is_empty(void **state)
 	assert_int_equal(bench.image.hard.incarnation, 0);
 	bench_again(&bench);
 	assert_int_equal(bench.found.state, STORE_NEW);
+	bench_fini(&bench);
+}
+
+static long page_faults_of_children(void)
+{
+	struct rusage usage;
+
+	assert_int_equal(getrusage(RUSAGE_CHILDREN, &usage), 0);
+	return usage.ru_minflt;
+}
+
+static void only_a_store_with_a_data_file_is_checked_in_a_child(void **state)
+{
+	long before = page_faults_of_children();
+	struct bench bench;
+
+	(void)state;
+	bench_init(&bench);
+	assert_int_equal(page_faults_of_children(), before);
+	bench_again(&bench);
+	assert_true(page_faults_of_children() > before);
 	bench_fini(&bench);
 }
 
@@ -324,6 +347,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_root_that_points_to_a_stale_page_is_damage),
 		cmocka_unit_test(a_new_store_is_empty),
+		cmocka_unit_test(only_a_store_with_a_data_file_is_checked_in_a_child),
 		cmocka_unit_test(what_was_answered_is_there_again),
 		cmocka_unit_test(the_commit_hint_is_written_while_idle_and_at_close),
 		cmocka_unit_test(a_conflict_is_rewritten),

@@ -3,6 +3,8 @@
  */
 #include "client/backup/backup_save.h"
 
+#include <string.h>
+
 #include "stores/collections/export.h"
 #include "stores/collections/result.h"
 
@@ -37,12 +39,20 @@ enum backup_save_step backup_save_answer(struct backup_save *save, uint64_t wall
 	return backup_write_section_end(save->writer) == OK ? BACKUP_SAVE_DONE : BACKUP_SAVE_MALFORMED;
 }
 
+static bool has_same_name(const struct backup *backup, const struct backup_store *store)
+{
+	for (size_t i = 0; i < backup->count; i++)
+		if (backup->store[i].shape.kind == store->shape.kind && strcmp(backup->store[i].name, store->name) == 0)
+			return true;
+	return false;
+}
+
 enum backup_loss backup_save_loss(const struct backup_store *earlier, const struct backup *next)
 {
 	const struct backup_store *store = backup_find(next, &earlier->id);
 
 	if (store == NULL)
-		return BACKUP_LOSS_MISSING;
+		return has_same_name(next, earlier) ? BACKUP_LOSS_OTHER_HISTORY : BACKUP_LOSS_MISSING;
 	if (!id_is_zero(&earlier->history) && !id_equal(&earlier->history, &store->history))
 		return BACKUP_LOSS_OTHER_HISTORY;
 	return store->version < earlier->version ? BACKUP_LOSS_EARLIER_VERSION : BACKUP_LOSS_NONE;

@@ -248,7 +248,9 @@ static void a_store_is_superseded_only_by_a_continuation_of_its_history(void **s
 	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_OTHER_HISTORY);
 	earlier.history = (struct id){0};
 	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_NONE);
-	store.id.byte[0] = 2;
+	store.id.byte[0] = 2; /* destroyed, and created again */
+	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_OTHER_HISTORY);
+	store.name[0] = 'x';
 	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_MISSING);
 }
 

@@ -195,7 +195,7 @@ bool mismatch_check_start(const struct consume *consume, const struct consume_so
 		warn("stream '%s' retains only its last %" PRIu64 " records; its --keep sets the retention", source->name,
 			retained);
 	else if ((from.kind == ORIGIN_OLDEST || from.kind == ORIGIN_LAST) && settings->to.kind != LIMIT_NONE && retained == 0 &&
-		!fact->about.is_spool && (fact->about.end > 0 || is_in_memory(consume, fact)))
+		id_is_zero(&fact->replica) && !fact->about.is_spool && (fact->about.end > 0 || is_in_memory(consume, fact)))
 		warn("stream '%s' has no retained record, but --ack --idle 2s consumes any that wait; " KEEP_HINT,
 			source->name);
 	return !is_past_end;

@@ -481,6 +481,14 @@ positions_work() { # REWIND_COMMAND...
 	eventually sh -c 'mosaik-consume --peek --from begin --to end s 2>&1 | grep -q "has no retained record"'
 }
 
+@test "reading a trimmed replicated stream gives no advice for other streams" {
+	replicated
+	publish -m tea
+	mosaik-stream trim s end
+	run -0 mosaik-consume --from begin --to end s
+	[ -z "$output" ]
+}
+
 @test "a push over another job is refused without --replace" {
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
 	run -0 mosaik-pqueue push q 1 resize a.jpg -w "$(scaled 60)"

@@ -20,7 +20,7 @@
 #   make clean           remove build/
 #
 #   T='WORD -WORD ...' selects the tests with any WORD in their name, except those with a -WORD.
-#   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined or SAN=thread runs the tests with sanitizers.
+#   V=1 prints commands; WERROR=1 forbids warnings; CC=clang-22; SAN=address,undefined or SAN=thread runs the tests with sanitizers.
 #   LTO=0 skips link-time optimisation, which takes half a minute after every change to lib/.
 #   LINK=static copies the library libmosaik into each program, so that a single file can be copied to another host.
 #   BINDIR, LIBDIR and MANDIR replace the directories bin, lib and share/man of PREFIX.
@@ -73,7 +73,7 @@ GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 LIBBLAKE3 = $(shell $(pkg_config) --exists libblake3 2>/dev/null && echo libblake3)
 BLAKE3_SOURCES ?= $(lastword $(sort $(wildcard /usr/share/cargo/registry/blake3-*/c)))
 
-deps = CC='$(CC)' PKG_CONFIG='$(PKG_CONFIG)' PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' BLAKE3_SOURCES='$(BLAKE3_SOURCES)' cmd/package/deps
+deps = PKG_CONFIG='$(PKG_CONFIG)' PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' BLAKE3_SOURCES='$(BLAKE3_SOURCES)' cmd/package/deps
 
 .PHONY: all tests tools objects dist deb demo check lint check-all check-rest quick install uninstall clean help
 .PHONY: deps lint-deps check-all-deps deb-deps analyze-deps bench-deps sim sim-groups mutants rewrite analyze bench
@@ -118,7 +118,7 @@ demo: deps
 	+@$(SUBMAKE) all
 	@tests/demo $B
 fuzz-%: analyze-deps
-	+@$(SUBMAKE) CC=clang SAN=fuzzer-no-link,address,undefined B=build/fuzz build/fuzz/tests/fuzz/explore_$*
+	+@$(SUBMAKE) CC=clang-22 SAN=fuzzer-no-link,address,undefined B=build/fuzz build/fuzz/tests/fuzz/explore_$*
 	@mkdir -p build/fuzz/corpus/$* && cp -rn tests/fuzz/corpus/$*/* build/fuzz/corpus/$*/ 2>/dev/null || true
 	build/fuzz/tests/fuzz/explore_$* -max_total_time=$(SECONDS) -timeout=5 -rss_limit_mb=512 -malloc_limit_mb=64 \
 		-print_final_stats=1 -artifact_prefix=build/fuzz/ build/fuzz/corpus/$*
@@ -159,6 +159,11 @@ uninstall:
 
 # ---- everything below needs the tools ----
 ifneq ($(INNER),)
+
+CC_VERSION := $(firstword $(subst ., ,$(shell $(CC) -dumpversion 2>/dev/null)))
+ifneq ($(shell test $(or $(CC_VERSION),0) -ge $(if $(IS_CLANG),22,16) && echo new),new)
+$(error mosaik needs GCC 16 or Clang 22, but $(CC) is $(if $(CC_VERSION),version $(CC_VERSION),missing); name another compiler with CC=PROGRAM)
+endif
 
 MISSING := $(shell $(deps) missing build $(if $(filter tests run-tests run-check,$(INNER)),check))
 ifneq ($(MISSING),)
@@ -207,7 +212,7 @@ override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
 # At -Og, GCC cannot inline what xxHash forces it to, and no macro reveals that level.
 override CPPFLAGS += $(if $(filter -Og,$(CFLAGS)),-DXXH_NO_INLINE_HINTS=1)
-export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS) $(PIC)
+export ALL_CFLAGS := -std=c23 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS) $(PIC)
 # Packed relocations save 2% of a program's size. On Debian 12, gold lacks them, and ld has them only for x86.
 RELR = $(if $(SAN)$(findstring -fuse-ld,$(LDFLAGS)),,$(if $(filter x86_64,$(MACHINE)),-z pack-relative-relocs))
 ALL_LDFLAGS = $(or $(SANLINK),-pie) $(RELR) -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(SANLIBS) $(LDFLAGS)
@@ -255,8 +260,6 @@ $B/%.o: %.c Makefile
 
 # Most unit tests take longer to optimise than to run.
 $B/tests/unit/%.o: ALL_CFLAGS += $(if $(filter file,$(origin CFLAGS)),$(if $(SAN),-O0,-Og -DXXH_NO_INLINE_HINTS=1))
-
-$B/cmd/mosaik-gateway/page.o: $(wildcard cmd/mosaik-gateway/page/*)
 
 # Asked for while the program runs: see checksum.c.
 $B/lib/core/base/checksum_avx2.o: ALL_CFLAGS += $(if $(filter x86_64,$(MACHINE)),-mavx2)

@@ -21,11 +21,12 @@ build_containerfile() { # -f FILE -t TAG CONTEXT
 		case $instruction in
 		'' | '#'*) ;;
 		FROM)
-			[[ ${words[0]} == */debian:13 ]] || unsupported FROM "$rest"
+			[[ ${words[0]} == */@(debian:13|gcc:16-trixie) ]] || unsupported FROM "$rest"
 			root=$images/${words[2]:-$4}
 			make_root "$roots/trixie-base" trixie
 			cp -a "$roots/trixie-base" "$root"
 			mount_root "$root"
+			[[ ${words[0]} != */gcc:* ]] || copy_gcc "$root"
 			: >"$settings"
 			;;
 		RUN) in_root "$root" sh -c "$rest" 3<&- ;;

@@ -3,6 +3,7 @@
 #     roots_enter "$0" "$@"     goes on in namespaces of its own, which end with the script, however it ends; $roots: a folder for roots
 #     make_root ROOT SUITE [PACKAGE,...]
 #     mount_root ROOT
+#     copy_gcc ROOT
 #     in_root ROOT COMMAND...
 #     sh_block PAGE 'WORDS'
 #
@@ -92,6 +93,18 @@ in_root() {
 	unshare --mount sh -ec 'cd "$0"; mount -n --move . /; exec chroot . "$@"' "$root" \
 		env -i HOME=/root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb \
 		DEBIAN_FRONTEND=noninteractive ${proxy:+http_proxy="$proxy"} "$@"
+}
+
+# Debian's GCC is too old, so ROOT gets a copy of this host's. That must have a prefix of its own, and need only the C library.
+copy_gcc() { # ROOT
+	local prefix name
+	prefix=$(realpath "$(gcc -print-search-dirs | sed -n 's/^install: //p')/../../../..")
+	[ "$prefix" != /usr ] || { echo "the gcc in PATH must be installed outside /usr/lib" >&2; return 1; }
+	[ -d "$1/opt/compiler" ] || cp -a "$prefix" "$1/opt/compiler"
+	for name in gcc cc; do
+		printf '#!/bin/sh\nexec /opt/compiler/bin/%s-gcc --sysroot=/ "$@"\n' "$(gcc -dumpmachine)" >"$1/usr/local/bin/$name"
+		chmod +x "$1/usr/local/bin/$name"
+	done
 }
 
 copy_tree() { # ROOT: into /root/mosaik, without what was built

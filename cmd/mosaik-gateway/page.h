@@ -4,8 +4,6 @@
 #ifndef GATEWAY_PAGE_H
 #define GATEWAY_PAGE_H
 
-#include <stdbool.h>
-
 #include "core/base/bytes.h"
 
 /* The value of Content-Security-Policy for every file. With Trusted Types, the browser refuses to parse a string as HTML. */

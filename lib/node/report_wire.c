@@ -121,8 +121,8 @@ static const struct report_field {
 	[REPORT_REPLICA] = {FIELD(replica.group), FIELD(replica.run), FIELD(replica.phase), FIELD(replica.sole.history),
 		FIELD(replica.sole.since), FIELD(replica.sole.first), FIELD(replica.sole.reached)},
 };
-_Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
-_Static_assert(MEMORY_PARTS == 8, "the layout of REPORT_ACCOUNT lists every part");
+static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
+static_assert(MEMORY_PARTS == 8, "the layout of REPORT_ACCOUNT lists every part");
 
 /*
  * An item may omit this many fields at its end, if they are all zero. Each row is in ascending order. The previous release

@@ -8,7 +8,6 @@
  * linearizable read. Keys are chosen as in map_load.
  */
 #include <poll.h>
-#include <stdbool.h>
 #include <unistd.h>
 
 #include "core/base/bytes.h"

@@ -14,6 +14,18 @@ staged() { env -u MAKEFLAGS make -s -C "$BATS_TEST_DIRNAME/../.." -o all B="${MO
 module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/include\nLibs: -L%s/lib -l%s\n' \
 	"$1" "$2" "$PWD" "$PWD" "${1#lib}" >"$1.pc"; }
 
+@test "the build names a compiler that is too old or missing" {
+	printf '#!/bin/sh\necho 15.2.0\n' >old-gcc
+	printf '#!/bin/sh\necho 21.1.0\n' >old-clang
+	chmod +x old-*
+	run -2 plan CC="$PWD/old-gcc"
+	[[ $output == *"needs GCC 16 or Clang 22, but $PWD/old-gcc is version 15;"* ]]
+	run -2 plan CC="$PWD/old-clang"
+	[[ $output == *"old-clang is version 21;"* ]]
+	run -2 plan CC="$PWD/absent"
+	[[ $output == *"absent is missing;"* ]]
+}
+
 @test "the build names a library that is too old" {
 	module libuv 1.9.0
 	run -2 plan PKG_CONFIG_PATH="$PWD"

@@ -11,7 +11,7 @@ setup() {
 	cp "$lint/../../lib/FLOORS" lib/
 	cp "$lint/symbols" tests/lint/
 	: >tests/lint/exceptions
-	export B=B CC="${CC:-gcc}" ALL_CFLAGS="-std=c17 -Ilib -I."
+	export B=B CC="${CC:-gcc}" ALL_CFLAGS="-std=c23 -Ilib -I."
 }
 
 # sees LINT WORD: the lint fails and names the offender.

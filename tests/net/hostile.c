@@ -427,7 +427,7 @@ static void ignore_unreachable(void *self, const struct address *to, enum error 
 /* Random datagrams; every second one with the first byte of a long header, so that more of the parser is reached. */
 static void throw_garbage(const struct hostile *hostile)
 {
-	static const struct udp_ops deaf = {.packet = ignore_packet, .unreachable = ignore_unreachable};
+	static const struct udp_ops deaf = {.packet = ignore_packet, .undelivered = ignore_unreachable};
 	struct udp_options options = {.plain = true};
 	struct udp_target target = {.to = hostile->address};
 	struct udp *udp;

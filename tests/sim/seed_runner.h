@@ -4,7 +4,6 @@
 #ifndef SIM_SEED_RUNNER_H
 #define SIM_SEED_RUNNER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -82,7 +82,7 @@ enum api_member {
 	API_MEMBERS,
 };
 __extension__ typedef unsigned __int128 api_member_set;
-_Static_assert(API_MEMBERS <= 128, "a set has a bit for each member");
+static_assert(API_MEMBERS <= 128, "a set has a bit for each member");
 #define API_BIT(member) ((api_member_set)1 << (member))
 #define API_NUMBER_MAX (UINT64_C(1) << 53) /* a double holds it exactly */
 #define API_STEP_OPS "is has absent revision put del"

@@ -8,7 +8,7 @@
 #include "stores/pool/pool_settings.h"
 #include "stores/values/document.h"
 
-_Static_assert(API_SETTINGS_MEMBERS <= API_MEMBERS, "api_body_read fills at most API_MEMBERS values");
+static_assert(API_SETTINGS_MEMBERS <= API_MEMBERS, "api_body_read fills at most API_MEMBERS values");
 
 const struct api_rule *api_settings_rules(void)
 {

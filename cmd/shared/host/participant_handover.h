@@ -5,8 +5,6 @@
 #ifndef CMD_PARTICIPANT_HANDOVER_H
 #define CMD_PARTICIPANT_HANDOVER_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 #define HANDOVER_MAX 1000 /* msec */

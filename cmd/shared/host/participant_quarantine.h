@@ -7,8 +7,6 @@
 #ifndef CMD_PARTICIPANT_QUARANTINE_H
 #define CMD_PARTICIPANT_QUARANTINE_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 struct participant;

@@ -8,8 +8,6 @@
 #ifndef CMD_PARTICIPANT_VETO_H
 #define CMD_PARTICIPANT_VETO_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 struct participant;

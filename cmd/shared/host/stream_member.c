@@ -13,7 +13,7 @@
 #define READY_RETRY 100 /* msec */
 #define FIXED_SIZE (64u << 10) /* bytes beyond those of any store: the journal and the replica */
 
-_Static_assert(READY_TICKET < STREAM_READERS_TICKETS, "each part has its own tickets");
+static_assert(READY_TICKET < STREAM_READERS_TICKETS, "each part has its own tickets");
 
 struct stream_member {
 	struct participant *participant;

@@ -17,7 +17,6 @@
 #ifndef CMD_GUARDIAN_H
 #define CMD_GUARDIAN_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "core/base/bytes.h"

@@ -176,7 +176,7 @@ static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 		row->lost, is_stalled, row->members, row->is_archive, row->blocked, lacks_file, lacks_source,
 		is_group ? row->is_on_hold : REPORT_UNKNOWN, is_group ? row->finished : REPORT_UNKNOWN};
 
-	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
+	static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");
 	return values[n];
 }

@@ -10,8 +10,6 @@
 #ifndef CMD_HOST_SERVICE_H
 #define CMD_HOST_SERVICE_H
 
-#include <stdbool.h>
-
 #include "io/local/local.h"
 
 /* These return where the service publishes the secret and the users' host file while it runs. NULL in the service itself. */

@@ -4,8 +4,6 @@
 #ifndef CMD_NOTICE_H
 #define CMD_NOTICE_H
 
-#include <stdbool.h>
-
 /* From now on, a stalled reader of stderr does not block this process; see os/log_queue.h. */
 void notice_never_block(void);
 /* Makes this process log notices, unless -q was given. Call it before any group is opened. */

@@ -5,8 +5,6 @@
 #ifndef CMD_RULE_PART_H
 #define CMD_RULE_PART_H
 
-#include <stdbool.h>
-
 /* Returns whether the word starts like a part: aud=prod, ",iss=office". */
 bool rule_part_is(const char *word);
 _Noreturn void rule_part_refuse(const char *word); /* exits with status 64 */

@@ -4,8 +4,6 @@
 #ifndef CMD_STATE_DIRECTORY_H
 #define CMD_STATE_DIRECTORY_H
 
-#include <stdbool.h>
-
 #include "core/base/id.h"
 
 #define STATE_PATH_SIZE 4096

@@ -12,7 +12,7 @@
 
 #define NO_BREAK_SPACE "\xC2\xA0"
 
-_Static_assert(ENTRY_NAME_MAX == 256 && NODE_LISTED_MAX == 1024, "the messages name these limits");
+static_assert(ENTRY_NAME_MAX == 256 && NODE_LISTED_MAX == 1024, "the messages name these limits");
 
 /* Returns the size of the blank at the front, or 0. */
 static size_t blank_size(struct bytes text)

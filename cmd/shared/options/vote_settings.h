@@ -4,8 +4,6 @@
 #ifndef CMD_OPTIONS_VOTE_SETTINGS_H
 #define CMD_OPTIONS_VOTE_SETTINGS_H
 
-#include <stdbool.h>
-
 struct vote_settings {
 	bool never; /* --reader, --observer */
 	bool in_memory; /* --in-memory; --data overrides it */

@@ -4,8 +4,6 @@
 #ifndef CMD_WORDS_H
 #define CMD_WORDS_H
 
-#include <stdbool.h>
-
 #include "core/base/bytes.h"
 
 struct word_list {

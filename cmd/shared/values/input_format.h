@@ -4,8 +4,6 @@
 #ifndef CMD_INPUT_FORMAT_H
 #define CMD_INPUT_FORMAT_H
 
-#include <stdbool.h>
-
 /* Zero-initialised: the first line decides. */
 struct input_format {
 	enum { INPUT_DETECT, INPUT_DUMP, INPUT_LS, INPUT_CSV } kind;

@@ -11,7 +11,6 @@
 #ifndef CLIENT_RESUME_H
 #define CLIENT_RESUME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct resume {

@@ -3,7 +3,6 @@
 #ifndef FOLLOW_ROTATED_NAME_H
 #define FOLLOW_ROTATED_NAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "core/base/bytes.h"

@@ -8,7 +8,6 @@
 #ifndef CLIENT_SKEW_H
 #define CLIENT_SKEW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "core/base/time.h"

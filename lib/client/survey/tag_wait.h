@@ -6,7 +6,6 @@
 #ifndef CLIENT_TAG_WAIT_H
 #define CLIENT_TAG_WAIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tag_wait {

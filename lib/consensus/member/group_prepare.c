@@ -14,7 +14,7 @@
 #define NOTICE_EVERY 500 /* msec */
 #define NOTICE_FOR 11000 /* msec after rival_served_until; longer than a lease */
 
-_Static_assert(GROUP_RIVAL_MARGIN >= 2 * LINEAGE_PROFILE_EVERY, "the margin covers the time between two profiles");
+static_assert(GROUP_RIVAL_MARGIN >= 2 * LINEAGE_PROFILE_EVERY, "the margin covers the time between two profiles");
 
 void group_set_wall(struct group *group, msec now, msec wall)
 {

@@ -6,7 +6,6 @@
 #ifndef GROUPS_INCARNATION_H
 #define GROUPS_INCARNATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define INCARNATION_TAG_MASK UINT64_C(0xfffff)

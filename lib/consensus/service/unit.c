@@ -7,8 +7,8 @@
 #include "consensus/member/handle.h"
 #include "core/wire/cbor.h"
 
-_Static_assert(UNIT_COMMANDS_MAX <= HANDLE_BATCH_COMMANDS, "a unit fits into one entry");
-_Static_assert(UNIT_SIZE_MAX + UNIT_COMMANDS_MAX * CBOR_HEAD_MAX <= HANDLE_BATCH_SIZE, "also with the heads of its commands");
+static_assert(UNIT_COMMANDS_MAX <= HANDLE_BATCH_COMMANDS, "a unit fits into one entry");
+static_assert(UNIT_SIZE_MAX + UNIT_COMMANDS_MAX * CBOR_HEAD_MAX <= HANDLE_BATCH_SIZE, "also with the heads of its commands");
 
 enum error unit_add(struct unit *unit, uint64_t position, struct blob *message, size_t size)
 {

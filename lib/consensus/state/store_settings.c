@@ -12,7 +12,7 @@
 #define ALL_KINDS COLLECTIONS " stream"
 #define AT(field) offsetof(struct store_settings, field)
 
-_Static_assert(SETTINGS <= 32, "a set of settings has 32 bits");
+static_assert(SETTINGS <= 32, "a set of settings has 32 bits");
 
 const struct setting_row setting_rows[SETTINGS] = {
 	[SETTING_TYPES] = {"types", COLLECTIONS, SETTING_AS_TYPES, SETTING_IS_IN_ID, AT(types), .most = SETTING_TYPES_MAX,

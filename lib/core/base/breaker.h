@@ -7,7 +7,6 @@
 #ifndef BASE_BREAKER_H
 #define BASE_BREAKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "core/base/time.h"

@@ -11,7 +11,6 @@
 #ifndef BASE_QUEUE_H
 #define BASE_QUEUE_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "core/base/check.h"

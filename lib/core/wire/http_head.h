@@ -6,8 +6,6 @@
 #ifndef WIRE_HTTP_HEAD_H
 #define WIRE_HTTP_HEAD_H
 
-#include <stdbool.h>
-
 #define HTTP_HOST_SIZE 512
 
 /* Zero-initialise it. All strings that its functions receive are untrusted, and are borrowed for as long as it is used. */

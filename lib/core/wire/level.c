@@ -18,7 +18,7 @@ static const struct level_row {
 };
 
 #define LATEST ((unsigned)(sizeof levels / sizeof levels[0]) - 1)
-_Static_assert(LATEST <= LEVEL_MAX, "the id of a history can record every level");
+static_assert(LATEST <= LEVEL_MAX, "the id of a history can record every level");
 
 unsigned level_latest(void)
 {

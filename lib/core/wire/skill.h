@@ -7,7 +7,6 @@
 #ifndef WIRE_SKILL_H
 #define WIRE_SKILL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A set of capabilities is a uint64_t. They are macros because the constants of an enum must fit an int. */

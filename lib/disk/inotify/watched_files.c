@@ -107,7 +107,7 @@ static void dispatch(const struct watched_files *files, const struct inotify_eve
 static void on_events(uv_poll_t *poll, int status, int events)
 {
 	const struct watched_files *files = poll->data;
-	_Alignas(struct inotify_event) char data[EVENT_BYTES];
+	alignas(struct inotify_event) char data[EVENT_BYTES];
 	ssize_t size = read(files->inotify, data, sizeof data);
 
 	(void)status;

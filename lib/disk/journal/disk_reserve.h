@@ -7,8 +7,6 @@
 #ifndef JOURNAL_DISK_RESERVE_H
 #define JOURNAL_DISK_RESERVE_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 #include "core/wire/limits.h"
 

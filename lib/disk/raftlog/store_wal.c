@@ -20,7 +20,7 @@
 /* Bytes. The kernel caches one large write as one large folio, and then visits all its blocks for every small append. */
 #define FORMAT_STEP 16384
 
-_Static_assert(SECTORS <= UINT16_MAX, "a header has two bytes for the number of a sector");
+static_assert(SECTORS <= UINT16_MAX, "a header has two bytes for the number of a sector");
 
 /* The part of a header that all sectors of one record share. A sector that was never used has only the salt. */
 struct wal_record {

@@ -4,7 +4,6 @@
 #ifndef ALLOCATOR_ALLOCATOR_H
 #define ALLOCATOR_ALLOCATOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

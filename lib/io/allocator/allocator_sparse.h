@@ -4,8 +4,6 @@
 #ifndef ALLOCATOR_ALLOCATOR_SPARSE_H
 #define ALLOCATOR_ALLOCATOR_SPARSE_H
 
-#include <stdbool.h>
-
 struct allocator_sparse {
 	bool is_active;
 	void **held; /* free areas of the heap, each of which starts with a pointer to the next */

@@ -4,7 +4,6 @@
 #ifndef ALLOCATOR_ALLOCATOR_TRIM_H
 #define ALLOCATOR_ALLOCATOR_TRIM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "core/base/time.h"

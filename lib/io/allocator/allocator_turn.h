@@ -6,8 +6,6 @@
 #ifndef ALLOCATOR_ALLOCATOR_TURN_H
 #define ALLOCATOR_ALLOCATOR_TURN_H
 
-#include <stdbool.h>
-
 enum allocator_turn {
 	TURN_SPARSE, /* see allocator_sparse.h */
 	TURN_COPY, /* of a store's file, for which LMDB allocates 2 MiB */

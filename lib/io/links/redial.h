@@ -10,8 +10,6 @@
 #ifndef LINKS_REDIAL_H
 #define LINKS_REDIAL_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 struct redial_path {

@@ -62,7 +62,7 @@
 	CALL(avahi_key_new) CALL(avahi_key_unref) CALL(avahi_s_record_browser_new) CALL(avahi_s_record_browser_free)
 /* clang-format on */
 
-#define POINTER(name) __typeof__(&(name)) name;
+#define POINTER(name) typeof(&(name)) name;
 static struct {
 	CALLS(POINTER)
 } avahi;

@@ -7,8 +7,6 @@
 #ifndef LOCATE_TUNNEL_WATCH_H
 #define LOCATE_TUNNEL_WATCH_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 struct tunnel_watch {   /* zero it whenever anything arrives through the tunnel */

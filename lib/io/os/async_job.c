@@ -6,7 +6,6 @@
 #include "io/os/async_job.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include <uv.h>
 

@@ -7,7 +7,6 @@
 #ifndef OS_COPY_STAMP_H
 #define OS_COPY_STAMP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Replaces the directory's stamp with a new file. Returns 0 or errno. */

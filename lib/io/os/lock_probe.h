@@ -4,8 +4,6 @@
 #ifndef OS_LOCK_PROBE_H
 #define OS_LOCK_PROBE_H
 
-#include <stdbool.h>
-
 /* Returns false if there is no exclusive lock on DIRECTORY/NAME, or if that file cannot be opened. */
 bool lock_probe_is_held(const char *directory, const char *name);
 

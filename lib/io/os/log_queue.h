@@ -7,7 +7,6 @@
 #ifndef OS_LOG_QUEUE_H
 #define OS_LOG_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

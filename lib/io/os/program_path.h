@@ -5,7 +5,6 @@
 #define OS_PROGRAM_PATH_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 bool program_path_is_executable(const char *path); /* false: errno says why */
 bool program_path_search(const char *name, char out[PATH_MAX]); /* in the directories of PATH */

@@ -1,7 +1,6 @@
 /* thread_pool.c - see thread_pool.h. */
 #include "io/os/thread_pool.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"

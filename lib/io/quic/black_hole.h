@@ -12,7 +12,6 @@
 #ifndef QUIC_BLACK_HOLE_H
 #define QUIC_BLACK_HOLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "core/base/time.h"

@@ -138,7 +138,7 @@ void quic_on_unreachable(void *self, const struct address *to, enum error reason
 	}
 }
 
-static const struct udp_ops udp_ops = {.packet = quic_on_packet, .unreachable = quic_on_unreachable};
+static const struct udp_ops udp_ops = {.packet = quic_on_packet, .undelivered = quic_on_unreachable};
 
 static void on_poll(uv_poll_t *poll, int status, int events);
 

@@ -11,7 +11,7 @@
 
 #define FILE_MAX (64u << 10)
 
-_Static_assert(KEY_LIST_MAX <= TICKET_KEYS_MAX, "a rule holds every key of a file");
+static_assert(KEY_LIST_MAX <= TICKET_KEYS_MAX, "a rule holds every key of a file");
 
 struct issuer_file {
 	struct ticket_rule *rule;

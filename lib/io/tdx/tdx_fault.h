@@ -4,8 +4,6 @@
 #ifndef TDX_TDX_FAULT_H
 #define TDX_TDX_FAULT_H
 
-#include <stdbool.h>
-
 enum tdx_fault {
 	TDX_OK,
 	TDX_NOT_TICKET,

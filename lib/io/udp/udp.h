@@ -43,7 +43,7 @@ struct udp_counters {            /* datagrams, and the bytes of their payloads *
 struct udp_ops {
 	void (*packet)(void *self, const struct udp_packet *packet);
 	/* ICMP reported that `to` cannot be reached. quoted: as much of our packet as came back, perhaps nothing. */
-	void (*unreachable)(void *self, const struct address *to, enum error reason, struct bytes quoted);
+	void (*undelivered)(void *self, const struct address *to, enum error reason, struct bytes quoted);
 };
 
 /* ERROR_SYSTEM, errno says why. */

@@ -135,7 +135,7 @@ void udp_receive_errors(struct udp *udp)
 			enum error reason = unreachable_reason(&error);
 			sockaddr_to_address(&name, &to);
 			if (reason != OK)
-				udp->ops->unreachable(udp->self, &to, reason, bytes_of(quoted, (size_t)size));
+				udp->ops->undelivered(udp->self, &to, reason, bytes_of(quoted, (size_t)size));
 		}
 	}
 }

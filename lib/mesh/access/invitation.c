@@ -16,7 +16,7 @@
 #define GRANT_ITEMS 5
 #define USERS_MARK "users."
 
-_Static_assert(TOKEN_SIZE % 3 == 0, "the token has no partial base64 group");
+static_assert(TOKEN_SIZE % 3 == 0, "the token has no partial base64 group");
 
 static void make_token(const struct invitation *invitation, uint8_t token[TOKEN_SIZE])
 {

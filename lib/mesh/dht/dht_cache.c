@@ -16,7 +16,7 @@
 #define CONTACT_SIZE ((size_t)KRPC_ID_SIZE + ADDRESS_WIRE_SIZE)
 #define RECORD_SIZE ((size_t)DHT_RECORD_PLAIN_SIZE)
 
-_Static_assert(HEAD_SIZE + DHT_CONTACTS_MAX * CONTACT_SIZE + DHT_RECORDS_MAX * RECORD_SIZE + ID_SIZE <= DHT_CACHE_SIZE_MAX,
+static_assert(HEAD_SIZE + DHT_CONTACTS_MAX * CONTACT_SIZE + DHT_RECORDS_MAX * RECORD_SIZE + ID_SIZE <= DHT_CACHE_SIZE_MAX,
 	"a full cache fits");
 
 void dht_cache_encode(const struct dht_cache *cache, const struct id *scope, struct buffer *out)

@@ -13,7 +13,7 @@
 #define PLAIN_SIZE (HEAD_SIZE + ADDRESS_WIRE_SIZE * DHT_RECORD_ADDRESSES_MAX)
 #define PLAIN_MAX 1000 /* the maximum size of a DHT item */
 
-_Static_assert(DHT_RECORD_SIZE == DHT_RECORD_NONCE_SIZE + PLAIN_SIZE + SEAL_SIZE, "a note is what is in it");
+static_assert(DHT_RECORD_SIZE == DHT_RECORD_NONCE_SIZE + PLAIN_SIZE + SEAL_SIZE, "a note is what is in it");
 
 void dht_record_put(uint8_t *at, const struct dht_record *record)
 {

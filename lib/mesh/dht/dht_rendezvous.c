@@ -73,7 +73,7 @@ struct dht_rendezvous {
 	bool has_news;         /* the slots have changed since they were last saved */
 };
 
-_Static_assert(DHT_RECORDS_MAX == 2 * DHT_SLOTS, "near midnight, the boards of two days are read");
+static_assert(DHT_RECORDS_MAX == 2 * DHT_SLOTS, "near midnight, the boards of two days are read");
 
 struct dht_rendezvous *dht_rendezvous_new(const struct dht_rendezvous_options *options, msec now, msec wall)
 {

@@ -11,7 +11,6 @@
 #ifndef DISCOVERY_LOCAL_HEALTH_H
 #define DISCOVERY_LOCAL_HEALTH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "core/base/time.h"

@@ -9,7 +9,7 @@
 
 enum { PREFIX_SIZE = 6, UPDATE_AT = PREFIX_SIZE, SPAN_AT = UPDATE_AT + 8, SIGNATURE_AT = SPAN_AT + 4 };
 
-_Static_assert(SIGNATURE_AT + sizeof(struct signature) == REFRESH_SIZE, "the signature ends a refresh");
+static_assert(SIGNATURE_AT + sizeof(struct signature) == REFRESH_SIZE, "the signature ends a refresh");
 
 bool refresh_encode(const struct catalog_peer *peer, uint8_t out[REFRESH_SIZE])
 {

@@ -158,7 +158,7 @@ static enum error read_states(struct view *view, struct cbor *in, struct buffer 
 
 static bool is_lookup(const struct collection *self, uint64_t op)
 {
-	_Static_assert(KEYED_GET == (int)VEC_GET && KEYED_GET == (int)PQUEUE_GET, "all kinds number their get alike");
+	static_assert(KEYED_GET == (int)VEC_GET && KEYED_GET == (int)PQUEUE_GET, "all kinds number their get alike");
 	return (op == KEYED_GET && !self->kind->single) || (op == KEYED_REVISION && self->kind == &map_kind) ||
 		(op == PQUEUE_STATUS && self->kind == &pqueue_kind);
 }

@@ -11,8 +11,6 @@
 #ifndef COLLECTIONS_LEASE_CLIENT_H
 #define COLLECTIONS_LEASE_CLIENT_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 #define LEASE_CLIENT_GRACE 2000   /* msec from SIGTERM to SIGKILL for a job */

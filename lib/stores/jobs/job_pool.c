@@ -19,7 +19,7 @@
 #define CLAIMS_MAX 128
 #define FETCHES_MAX 8
 
-_Static_assert(READY_JOBS_BACKOFF_MAX < YIELD_PAUSE, "a healthy worker claims before a failing one");
+static_assert(READY_JOBS_BACKOFF_MAX < YIELD_PAUSE, "a healthy worker claims before a failing one");
 
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options)
 {

@@ -7,8 +7,6 @@
 #ifndef JOBS_LAZY_LEASE_H
 #define JOBS_LAZY_LEASE_H
 
-#include <stdbool.h>
-
 #include "core/base/time.h"
 
 #define LAZY_LEASE_DELAY 100 /* msec between two extensions */

@@ -3,7 +3,7 @@
 
 #include "consensus/lineage/lineage_id.h"
 
-_Static_assert(POOL_HOSTS_MAX <= HEIR_HOSTS_MAX, "an heir must hold the hosts of a record");
+static_assert(POOL_HOSTS_MAX <= HEIR_HOSTS_MAX, "an heir must hold the hosts of a record");
 
 void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record)
 {

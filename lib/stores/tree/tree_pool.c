@@ -29,7 +29,7 @@
 #define FILL_STEPS 4
 #define SPARE_STEP 64 /* slabs that are freed in one call */
 
-_Static_assert(SLAB_SIZE <= UINT16_MAX, "an entry stores its offset in 16 bits");
+static_assert(SLAB_SIZE <= UINT16_MAX, "an entry stores its offset in 16 bits");
 
 struct tree_class {
 	struct list open; /* slabs with a free slot */

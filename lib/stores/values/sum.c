@@ -4,6 +4,7 @@
 #include "stores/values/sum.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "stores/values/document.h"
@@ -32,9 +33,9 @@ static void add_texts(enum type type, struct bytes first, struct bytes second, c
 	if (read_terms(&terms, type == TYPE_U64 ? TYPE_U64 : TYPE_I64, first, second)) {
 		int64_t by = type_get_i64(terms.second.data);
 
-		if (type == TYPE_U64 && !__builtin_add_overflow(type_get_u64(terms.first.data), by, &unsigned_sum))
+		if (type == TYPE_U64 && !ckd_add(&unsigned_sum, type_get_u64(terms.first.data), by))
 			snprintf(sum, SUM_TEXT_SIZE, "%" PRIu64, unsigned_sum);
-		else if (type != TYPE_U64 && !__builtin_add_overflow(type_get_i64(terms.first.data), by, &signed_sum))
+		else if (type != TYPE_U64 && !ckd_add(&signed_sum, type_get_i64(terms.first.data), by))
 			snprintf(sum, SUM_TEXT_SIZE, "%" PRId64, signed_sum);
 	} else if ((type == TYPE_F64 || type == TYPE_JSON) && read_terms(&terms, TYPE_F64, first, second)) {
 		snprintf(sum, SUM_TEXT_SIZE, "%.17g", type_get_f64(terms.first.data) + type_get_f64(terms.second.data));

@@ -7,7 +7,6 @@
 #ifndef LEDGER_GROUP_DELAY_H
 #define LEDGER_GROUP_DELAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "core/base/time.h"

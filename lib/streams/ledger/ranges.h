@@ -4,7 +4,6 @@
 #ifndef LEDGER_RANGES_H
 #define LEDGER_RANGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

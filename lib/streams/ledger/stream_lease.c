@@ -16,7 +16,7 @@
 #define ANSWER_FIELDS 6
 #define RECORD_FIELDS 6
 
-_Static_assert(STREAM_LEASE_TTL_MAX <= TTL_MASK, "a holder has room for every ttl");
+static_assert(STREAM_LEASE_TTL_MAX <= TTL_MASK, "a holder has room for every ttl");
 
 /* ---- leases ---- */
 

@@ -3,7 +3,7 @@
 
 #include "streams/records/json_field.h"
 
-_Static_assert(CRITERIA_MAX <= 8, "`found` has a bit for each condition");
+static_assert(CRITERIA_MAX <= 8, "`found` has a bit for each condition");
 
 static bool is_missing(struct field_survey survey, const struct criteria *criteria, size_t index)
 {

@@ -15,7 +15,6 @@
 #ifndef RECORDS_RETENTION_CLOCK_H
 #define RECORDS_RETENTION_CLOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

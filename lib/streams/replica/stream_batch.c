@@ -4,7 +4,7 @@
 #include "core/base/minmax.h"
 #include "streams/records/records.h"
 
-_Static_assert(COMPRESSION_PLAIN_MAX == STREAM_BATCH_MAX, "a batch fits in a command in either form");
+static_assert(COMPRESSION_PLAIN_MAX == STREAM_BATCH_MAX, "a batch fits in a command in either form");
 
 static size_t size_of(const struct stream_batch *batch)
 {

@@ -6,7 +6,7 @@
 
 #define KIND 8
 
-_Static_assert(KIND > STREAM_QUERY_MARKS, "a request is no other query");
+static_assert(KIND > STREAM_QUERY_MARKS, "a request is no other query");
 
 void stream_request_encode(const struct stream_request *request, struct buffer *out)
 {

@@ -51,7 +51,7 @@ static void on_unreachable(void *self, const struct address *to, enum error reas
 	memcpy(inbox->quoted, quoted.data, quoted.size < 16 ? quoted.size : 16);
 }
 
-static const struct udp_ops ops = {.packet = on_packet, .unreachable = on_unreachable};
+static const struct udp_ops ops = {.packet = on_packet, .undelivered = on_unreachable};
 
 static struct udp *open_at(const char *address, bool plain, struct inbox *inbox)
 {

@@ -325,7 +325,8 @@ $B/lib/mosaik/$(SONAME): $(CORE) $(patsubst %.c,$B/%.o,$(filter-out $(if $(CORE)
 # Programs search the installed library relative to their own directory, then that of the build tree.
 # The loader ignores both without /proc, or if a program has file capabilities, so the absolute path follows.
 RELATIVE_LIBDIR := $(shell realpath -m -s --relative-to=$(BINDIR) $(LIBDIR))
-RUNPATH := $(if $(SO),$(foreach d,$$ORIGIN/$(RELATIVE_LIBDIR) $$ORIGIN/../lib $(LIBDIR),'-Wl,-rpath,$d/mosaik'))
+RUNPATH := $(if $(SO),-Wl$(comma)--enable-new-dtags \
+	$(foreach d,$$ORIGIN/$(RELATIVE_LIBDIR) $$ORIGIN/../lib $(LIBDIR),'-Wl,-rpath,$d/mosaik'))
 # This file changes with LINK, BINDIR and LIBDIR, so that the programs are linked again.
 $B/runpath: FORCE
 	@mkdir -p $(@D) && echo $(RUNPATH) | cmp -s - $@ || echo $(RUNPATH) >$@
@@ -344,7 +345,6 @@ $(ALIASES:%=$B/bin/%): $B/bin/mosaik-map
 # Only this program links libtasn1, and it always needs GnuTLS.
 $B/bin/mosaik-tdx: private PROGRAM_LDLIBS := $(filter-out -llmdb $(if $(LAZY),-lzstd),$(LDLIBS))
 
-$(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
 # Each test would copy all debug information of core.o. To debug one, use the build of make quick.
 $(UNIT): LDFLAGS += $(if $(CORE),-Wl$(comma)--strip-debug)

@@ -244,10 +244,11 @@ static void settle(struct stream_world *world, const struct id *discarded)
 	for (msec until = world->now + SETTLE_WITHIN; problem && !world->failure && world->now < until;) {
 		struct stream_host *leader = leader_of(world);
 
-		if (leader && discarded)
-			leader->has_input |= group_discard(leader->group, world->now, discarded) == OK;
-		if (leader)
+		if (leader) {
+			if (discarded && group_discard(leader->group, world->now, discarded) == OK)
+				leader->has_input = true;
 			world->cursor = u64_min(world->cursor, stream_replica_status(leader->replica).lost.first);
+		}
 		run_for(world, 500);
 		problem = problem_of(world);
 	}

@@ -14,8 +14,7 @@
 #define RANGE_MARK ".."
 #define LIMITS_MAX 4 /* words of a retention: one more than is valid */
 
-static_assert(SETTING_TEXT_SIZE >= RETENTION_TEXT_SIZE && SETTING_PROBLEM_SIZE >= RETENTION_PROBLEM_SIZE,
-	"they are passed on");
+static_assert(SETTING_TEXT_SIZE >= RETENTION_TEXT_SIZE && SETTING_PROBLEM_SIZE >= RETENTION_PROBLEM_SIZE, "they are passed on");
 
 static const char *const timings[] = {
 	[STORE_TIMING_DEFAULT] = "default", [STORE_TIMING_LAN] = "lan", [STORE_TIMING_WAN] = "wan"};

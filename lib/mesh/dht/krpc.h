@@ -18,7 +18,7 @@
 
 /* A node id, or the target of an item. An item is stored by the nodes whose ids are nearest to its target by XOR distance. */
 struct krpc_id {
-	uint8_t byte[KRPC_ID_SIZE];
+	[[gnu::nonstring]] uint8_t byte[KRPC_ID_SIZE];
 };
 
 struct krpc_node {

@@ -1,5 +1,5 @@
 /*
- * orphans_test.c - a forked child can allocate memory while another thread of its parent does. See tests/asan_fork.c.
+ * orphans_test.c - a forked child can allocate memory while another thread of its parent does.
  */
 #include "io/os/orphans.h"
 

@@ -218,7 +218,7 @@ static void command_stopped(const struct guard *guard, int signal_number)
 		send_report(guard, &(struct guardian_report){.event = GUARDIAN_STOPPED, .detail = signal_number});
 }
 
-/* A script that traps the signal can exit with 0 before its job is done, so a job that received the signal has not succeeded. */
+/* A script that traps the signal can exit with 0 before its job is done, so a job that received it has not succeeded. */
 static int status_of(const struct guard *guard, int status)
 {
 	const int stop_signal = guard->lease_was_over ? SIGTERM : guard->stop_signal;

@@ -312,7 +312,7 @@ $B/librest.a: $(REST)
 $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
 $B/%.a:
 	@mkdir -p $(@D)
-	$Qrm -f $@ && $(AR) rcs $@ $^
+	$Qrm -f $@ && $(AR) rcs $(AR_PLUGIN) $@ $^
 
 # The archive supplies the few files of UNSHARED that the library calls. The link fails if one of them needs another library.
 $B/lib/mosaik/$(SONAME): $(CORE) $(patsubst %.c,$B/%.o,$(filter-out $(if $(CORE),$(CORE_SRC)),$(SO_SRC))) \
@@ -350,6 +350,8 @@ $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
 $(UNIT): LDFLAGS += $(if $(CORE),-Wl$(comma)--strip-debug)
 # These tests replace a group by a fake, so they link only those parts of core.o that they need.
 FAKING := $(if $(CORE),$(filter $B/tests/unit/consensus/service/%,$(UNIT)))
+# ar indexes their intermediate code only with this compiler's plugin, which it may not find by itself.
+$B/libparts.a: private AR_PLUGIN = --plugin $(dir $(shell $(CC) -print-prog-name=lto-wrapper))liblto_plugin.so
 $B/libparts.a: $(CORE_SRC:%.c=$B/lto/%.o) $(REST)
 $(FAKING): %: %.o $B/libsim.a $B/libparts.a
 	$(link) -flto=auto -g0 $(TEST_LDLIBS) $(LDLIBS)

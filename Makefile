@@ -185,9 +185,12 @@ endif
 
 MODULES := $(shell $(deps) modules build) $(LIBBLAKE3)
 MACHINE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
+# Clang also warns about idioms that GCC accepts: sums of two enums, short rows in a table, and a test's replacement for poll.
+CLANG_WARN := -Wimplicit-fallthrough -Wno-enum-enum-conversion -Wno-enum-compare-conditional -Wno-missing-field-initializers \
+	-Wno-static-in-inline
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes \
 	-Wold-style-definition -Wvla -Wformat=2 -Wundef -Wnull-dereference -Wcast-qual -Wswitch-enum \
-	-Wwrite-strings -Wpointer-arith -Wredundant-decls $(if $(WERROR),-Werror) $(if $(IS_CLANG),-Wimplicit-fallthrough, \
+	-Wwrite-strings -Wpointer-arith -Wredundant-decls $(if $(WERROR),-Werror) $(if $(IS_CLANG),$(CLANG_WARN), \
 	-Wimplicit-fallthrough=5 -Wduplicated-cond -Wduplicated-branches -Wlogical-op)
 OPTIMISE ?= $(if $(SAN),-O1,-O2)
 # Line tables suffice for the stack traces of sanitizers, and are faster to link.

@@ -416,7 +416,7 @@ static void play(struct operations_world *world)
 	sim_at(sim, &world->stream.tick, 0);
 	settle(world, false);
 	while (sim->now < FAULTS_UNTIL && !world->stream.cluster.failure) {
-		begin(world, OPERATION_PAUSE + draw(world, OPERATION_REWIND - OPERATION_PAUSE + world->has_rewinds));
+		begin(world, OPERATION_PAUSE + (unsigned)draw(world, OPERATION_REWIND - OPERATION_PAUSE + world->has_rewinds));
 		sim_run_until(sim, sim->now + (msec)draw(world, 60)); /* a fault then often finds the operation in flight */
 		if (world->has_faults && draw(world, 4) == 0)
 			log_cluster_cause_fault(&world->stream.cluster, FAULTS_UNTIL + 60);

@@ -125,7 +125,7 @@ static struct bytes salt_of(const struct search *search)
 	return bytes_of(search->salt, search->salt_size);
 }
 
-static void emit_fact(struct dht *dht, int kind, const struct search *search)
+static void emit_fact(struct dht *dht, enum dht_fact_kind kind, const struct search *search)
 {
 	struct dht_fact *fact = queue_put(&dht->facts, sizeof *fact);
 

@@ -24,7 +24,7 @@ struct dht_packet {
 };
 
 struct dht_fact {
-	enum {
+	enum dht_fact_kind {
 		DHT_FOUND,         /* an item newer than any found so far; more may follow, also after DHT_LOOKUP_DONE */
 		DHT_LOOKUP_DONE,   /* count: nodes that responded */
 		DHT_STORED         /* count: nodes that accepted the item */

@@ -190,7 +190,7 @@ static int open_under(struct bench *bench, int what, rlim_t most)
 	if (child == 0) {
 		struct bench other = *bench;
 
-		setrlimit(what, &(struct rlimit){most, most});
+		setrlimit((unsigned)what, &(struct rlimit){most, most});
 		_exit(open_as(&other, "me") == STORE_FAILED ? errno : 0);
 	}
 	assert_int_equal(waitpid(child, &status, 0), child);

@@ -64,7 +64,7 @@ static void it_agrees_with_a_list(void **state)
 static void a_route_that_leads_elsewhere_stays(void **state)
 {
 	struct routes routes;
-	int mine, other;
+	int mine = 0, other;
 
 	(void)state;
 	routes_init(&routes, 1);

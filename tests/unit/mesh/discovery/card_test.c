@@ -65,7 +65,7 @@ static void names_are_set_replaced_and_removed(void **state)
 
 static void unfit_names_are_left_out(void **state)
 {
-	static const char *const unfit[] = {"", "\x1b[2J", "a\nb", "\x7f", "\xff\xfe", "\xc3\x28", "\xc2\x9b" "31mred"};
+	static const char *const unfit[] = {"", "\x1b[2J", "a\nb", "\x7f", "\xff\xfe", "\xc3\x28", "\302\23331mred"};
 	struct card card = {0};
 	struct id id = fake_id("id");
 	char text[ENTRY_NAME_MAX + 2];

@@ -55,7 +55,7 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	node->announce = announce_new(&(struct announce_options){.catalog = &node->catalog, .identity = options->identity,
 		.crypto = options->crypto, .log = options->log, .seed = rng_next(&rng), .guest = options->guest}, now, wall);
 	node->first_start = announce_card(node->announce)->version.start;
-	announce_card(node->announce)->skills = SKILLS_OF_0_7 | SKILL_V0_8 | options->traits |
+	announce_card(node->announce)->skills = SKILLS_OF_0_8 | SKILL_V0_9 | options->traits |
 		(options->relays ? SKILL_RELAYING : 0) | (options->shares ? SKILL_ONE_CONNECTION : 0);
 	node->exchange = exchange_new(&(struct exchange_options){.catalog = &node->catalog, .log = options->log,
 		.seed = rng_next(&rng), .guest = options->guest}, now);

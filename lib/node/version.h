@@ -6,6 +6,6 @@
 #ifndef NODE_VERSION_H
 #define NODE_VERSION_H
 
-#define MOSAIK_VERSION "0.8.0"
+#define MOSAIK_VERSION "0.9.0"
 
 #endif

@@ -58,7 +58,7 @@ void release_tell(struct world *world)
 		for (size_t other = 0; group && other < world->options.places; other++)
 			if (world->place[other].has_lived)
 				group_peer_capabilities(group, world_clock(world, place), &world->place[other].peer,
-					world->place[other].older ? SKILLS_OF_0_7 : UINT64_MAX);
+					world->place[other].older ? SKILLS_OF_0_8 : UINT64_MAX);
 		if (group && !world->place[place].older)
 			group_gate_set_network_level(group, level_latest());
 	}

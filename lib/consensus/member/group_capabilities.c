@@ -39,7 +39,7 @@ void group_peer_capabilities(struct group *group, msec now, const struct id *pee
 {
 	uint64_t *record = id_table_get(&group->capabilities, peer);
 
-	skills |= SKILLS_OF_0_7;
+	skills |= SKILLS_OF_0_8;
 	if (id_equal(peer, &group->self.peer) || (record != NULL && *record == skills))
 		return;
 	if (record == NULL) {
@@ -62,7 +62,7 @@ static uint64_t shared_by(const struct group *group, const struct voters *voters
 
 	for (size_t i = 0; i < voters->count; i++)
 		if (!id_equal(&voters->member[i].peer, &group->self.peer))
-			skills &= recorded(group, &voters->member[i].peer, SKILLS_OF_0_7);
+			skills &= recorded(group, &voters->member[i].peer, SKILLS_OF_0_8);
 	return skills;
 }
 
@@ -79,7 +79,7 @@ uint64_t group_capabilities(const struct group *group)
 
 bool group_peer_has(const struct group *group, const struct id *peer, uint64_t skills)
 {
-	return (skills & ~recorded(group, peer, SKILLS_OF_0_7)) == 0;
+	return (skills & ~recorded(group, peer, SKILLS_OF_0_8)) == 0;
 }
 
 bool group_excludes(const struct group *group, const struct id *peer)
@@ -136,7 +136,7 @@ void group_require_content(struct group *group)
 /* A command may have been accepted before this member knew the others, so rule 1 is checked again when it is sent. */
 static uint64_t sendable(const struct group *group)
 {
-	uint64_t of_leader = group_is_operational(group) ? UINT64_MAX : recorded(group, &group->leader, SKILLS_OF_0_7);
+	uint64_t of_leader = group_is_operational(group) ? UINT64_MAX : recorded(group, &group->leader, SKILLS_OF_0_8);
 
 	return (group->required | group_capabilities(group)) & of_leader;
 }

@@ -37,7 +37,7 @@ enum gate_state group_gate(const struct group *group, unsigned level)
 
 uint64_t group_gate_admits(const struct group *group)
 {
-	return SKILLS_OF_0_7 | level_markers(level_in_network(group, group->network_level));
+	return SKILLS_OF_0_8 | level_markers(level_in_network(group, group->network_level));
 }
 
 unsigned group_gate_network_level(const struct group *group)

@@ -15,6 +15,7 @@ static const struct level_row {
 	{SKILL_V0_6, SKILL_BIT(60)},
 	{SKILL_V0_7, SKILL_BIT(59)},
 	{SKILL_V0_8, SKILL_BIT(58)},
+	{SKILL_V0_9, SKILL_BIT(57)},
 };
 
 #define LATEST ((unsigned)(sizeof levels / sizeof levels[0]) - 1)

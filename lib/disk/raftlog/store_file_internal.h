@@ -12,7 +12,7 @@
 #define STORE_FORMAT_RECENT 2            /* not all is in this file: earlier releases must leave it alone */
 #define STORE_FORMAT_WAL 3               /* the same with store_wal.h, or the content needs a capability */
 /* Capabilities that the owner's record lists. Versions that know only formats 1 and 2 would misread their log entries. */
-#define STORE_NEEDS (SKILLS_OF_0_7 | level_markers(level_latest()))   /* earlier releases stored more than markers */
+#define STORE_NEEDS (SKILLS_OF_0_8 | level_markers(level_latest()))   /* earlier releases stored more than markers */
 #define STORE_SUM_SIZE 8
 #define STORE_CHUNK_KEY_SIZE 12
 #define STORE_CHUNKS_MAX (1u << 20)

@@ -112,7 +112,7 @@ struct stream_link {
 /* True for a mosaik node. Any other client gets no COMPRESSED, FIELDS, unrequested LEASE or certified name. */
 static inline bool stream_link_has_extensions(const struct stream_link *link)
 {
-	return (link->skills & SKILLS_OF_0_7) == SKILLS_OF_0_7;
+	return ((link->skills | SKILL_V0_8) & SKILLS_OF_0_8) == SKILLS_OF_0_8;
 }
 
 static inline bool stream_link_has_0_8(const struct stream_link *link)

@@ -101,7 +101,7 @@ static void check_capabilities(const struct verb_call *call, struct bytes comman
 {
 	struct state state = collection_new(call->shape);
 
-	if (call->verb->writes && (state.ops->needs(state.self, command) & ~SKILLS_OF_0_7 & ~verb_capabilities(call)))
+	if (call->verb->writes && (state.ops->needs(state.self, command) & ~SKILLS_OF_0_8 & ~verb_capabilities(call)))
 		fail_msg("verb_capabilities lacks a capability of %s", call->verb->row.name);
 	state.ops->free(state.self);
 }

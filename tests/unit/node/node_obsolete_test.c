@@ -8,7 +8,7 @@
 #include "node/node_refusal.h"
 #include "tests/unit/node/join.h"
 
-#define OF_0_6 (SKILLS_OF_0_7 & ~SKILL_V0_7)
+#define OF_0_6 (SKILLS_OF_0_8 & ~SKILL_V0_7)
 
 static struct entry *member_with(uint64_t skills)
 {
@@ -45,7 +45,7 @@ static void a_node_of_0_7_and_a_client_with_an_entry_are_admitted(void **state)
 	struct lone *lone = lone_new();
 
 	(void)state;
-	assert_false(refuses(lone->node, LONE_NOW, SKILLS_OF_0_7));
+	assert_false(refuses(lone->node, LONE_NOW, SKILLS_OF_0_8));
 	assert_false(refuses(lone->node, LONE_NOW, 0));
 	assert_false(refuses(lone->node, LONE_NOW, SKILL_TICKETS));
 	assert_false(node_obsolete_is_near(lone->node));

@@ -205,7 +205,7 @@ static void a_silent_daemon_of_0_6_is_reported_with_the_upgrade_path(void **stat
 	struct network network = healthy();
 
 	(void)state;
-	network.host[2].skills = SKILLS_OF_0_7 & ~SKILL_V0_7;
+	network.host[2].skills = SKILLS_OF_0_8 & ~SKILL_V0_7;
 	network.host[2].is_silent = true;
 	judge(&network, OVERVIEW_DEGRADED, "older-member ");
 	assert_non_null(strstr(network.overview.problem[0].advice, "through 0.7"));
@@ -741,7 +741,7 @@ static void a_replica_of_the_previous_version_is_older_only_behind_an_open_gate(
 	struct network network = healthy();
 
 	(void)state;
-	network.host[1].skills = SKILLS_OF_0_7;
+	network.host[1].skills = SKILLS_OF_0_8;
 	network.host[1].report.status = (struct group_status){0};
 	network.open_level = level_previous();
 	judge(&network, OVERVIEW_DEGRADED, "partitioned ");

@@ -25,7 +25,7 @@ static struct hosts connect_hosts(uint64_t seed)
 		snprintf(name, sizeof name, "group %zu", i);
 		hosts.sender[i] = mesh_join(mesh, 0, name);
 		hosts.receiver[i] = mesh_join(mesh, 1, name);
-		groups_peer_found(mesh->node[0].groups, mesh->now, &hosts.sender[i]->id, &mesh->node[1].id, SKILLS_OF_0_7);
+		groups_peer_found(mesh->node[0].groups, mesh->now, &hosts.sender[i]->id, &mesh->node[1].id, SKILLS_OF_0_8);
 	}
 	mesh_run(mesh, 1000);
 	return hosts;

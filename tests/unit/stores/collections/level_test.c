@@ -157,7 +157,7 @@ static void this_release_has_the_latest_level(void **unused)
 static void published_levels_keep_their_bits(void **unused)
 {
 	(void)unused;
-	assert_int_equal(SKILLS_OF_0_7, 0xffefe7ff);
+	assert_int_equal(SKILLS_OF_0_8, 0xffefe7ff);
 	assert_int_equal(level_markers(2), 0x42000000);
 	assert_int_equal(level_markers(3), 0xc2000000);
 	assert_int_equal(level_markers(4), 0x1c2000000);

@@ -297,33 +297,28 @@ static void on_null(void *item)
 	set(item, CBOR_NULL, 0);
 }
 
-/* Items that we refuse have libcbor's empty callbacks, which leave the item CBOR_NOTHING. */
-static const struct cbor_callbacks callbacks = {
-	.uint8 = on_uint8,
-	.uint16 = on_uint16,
-	.uint32 = on_uint32,
-	.uint64 = on_uint64,
-	.negint8 = on_negative8,
-	.negint16 = on_negative16,
-	.negint32 = on_negative32,
-	.negint64 = on_negative64,
-	.byte_string = on_bytes,
-	.string = on_text,
-	.array_start = on_array,
-	.map_start = on_map,
-	.boolean = on_bool,
-	.null = on_null,
-	.byte_string_start = cbor_null_byte_string_start_callback,
-	.string_start = cbor_null_string_start_callback,
-	.indef_array_start = cbor_null_indef_array_start_callback,
-	.indef_map_start = cbor_null_indef_map_start_callback,
-	.tag = cbor_null_tag_callback,
-	.float2 = cbor_null_float2_callback,
-	.float4 = cbor_null_float4_callback,
-	.float8 = cbor_null_float8_callback,
-	.undefined = cbor_null_undefined_callback,
-	.indef_break = cbor_null_indef_break_callback,
-};
+/* libcbor calls each callback without a check, and new versions add some. An empty one leaves the item CBOR_NOTHING. */
+static struct cbor_decoder_result decode_with_libcbor(struct bytes data, struct cbor_item *item)
+{
+	struct cbor_callbacks callbacks = cbor_empty_callbacks;
+
+	callbacks.uint8 = on_uint8;
+	callbacks.uint16 = on_uint16;
+	callbacks.uint32 = on_uint32;
+	callbacks.uint64 = on_uint64;
+	callbacks.negint8 = on_negative8;
+	callbacks.negint16 = on_negative16;
+	callbacks.negint32 = on_negative32;
+	callbacks.negint64 = on_negative64;
+	callbacks.byte_string = on_bytes;
+	callbacks.string = on_text;
+	callbacks.array_start = on_array;
+	callbacks.map_start = on_map;
+	callbacks.boolean = on_bool;
+	callbacks.null = on_null;
+	*item = (struct cbor_item){.kind = CBOR_NOTHING};
+	return cbor_stream_decode(data.data, data.size, &callbacks, item);
+}
 
 /*
  * Decodes numbers, byte strings and arrays by hand. Nearly every item is one of these, and most of the time to read one
@@ -351,8 +346,7 @@ static size_t decode(struct bytes data, struct cbor_item *item)
 
 	if (1u << (data.data[0] >> 5) & COMMON_KINDS)
 		return decode_common(data, item);
-	*item = (struct cbor_item){.kind = CBOR_NOTHING};
-	result = cbor_stream_decode(data.data, data.size, &callbacks, item);
+	result = decode_with_libcbor(data, item);
 	if (result.status != CBOR_DECODER_FINISHED || item->kind == CBOR_NOTHING)
 		return 0;
 	ASSERT(result.read > item->string.size && result.read <= data.size);

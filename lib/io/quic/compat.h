@@ -145,4 +145,9 @@ static inline void compat_forget_pacing(ngtcp2_conn *conn, ngtcp2_tstamp now)
 
 #endif
 
+/* Since 1.27, the limits against floods of frames have an error of their own. Earlier versions report an internal error. */
+#ifndef NGTCP2_ERR_EXCESSIVE_LOAD
+#define NGTCP2_ERR_EXCESSIVE_LOAD NGTCP2_ERR_INTERNAL
+#endif
+
 #endif

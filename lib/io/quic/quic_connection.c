@@ -123,8 +123,8 @@ void quic_connection_lost(struct quic_connection *connection, enum error reason)
 }
 
 /*
- * ngtcp2 reports too many gaps in a stream as an internal error; see quic_window.c. Both processes are alive and correct, so
- * the owners of the links connect again and resume, as after the replacement of a connection.
+ * ngtcp2 reports too many gaps in a stream as an internal error or as excessive load; see quic_window.c. Both processes are alive
+ * and correct, so the owners of the links connect again and resume, as after the replacement of a connection.
  */
 static void blame_path(struct quic_connection *connection, struct quic_end *why)
 {
@@ -145,7 +145,7 @@ void quic_connection_fail(struct quic_connection *connection, int failure)
 	} else {
 		ngtcp2_ccerr_set_liberr(error, failure, NULL, 0);
 	}
-	if (failure == NGTCP2_ERR_INTERNAL) {
+	if (failure == NGTCP2_ERR_INTERNAL || failure == NGTCP2_ERR_EXCESSIVE_LOAD) {
 		error->error_code = NGTCP2_INTERNAL_ERROR;   /* some versions would send PROTOCOL_VIOLATION */
 		blame_path(connection, &why);
 	}

@@ -6,6 +6,7 @@
 
 #include "core/base/memory.h"
 
+#include <dlfcn.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -461,6 +462,44 @@ static void other_heads_are_not_byte_strings(void **state)
 	assert_int_equal(length, 77);
 }
 
+static size_t decoder_calls;
+
+/* Takes the place of libcbor's decoder, to see the callbacks that the reader passes. */
+struct cbor_decoder_result cbor_stream_decode(cbor_data data, size_t size, const struct cbor_callbacks *callbacks, void *context)
+{
+	void *symbol = dlsym(RTLD_NEXT, "cbor_stream_decode");
+	void (*callback[sizeof *callbacks / sizeof(void (*)(void))])(void);
+	typeof(cbor_stream_decode) *real;
+
+	memcpy(&real, &symbol, sizeof real);
+	memcpy(callback, callbacks, sizeof callback);
+	for (size_t i = 0; i < sizeof callback / sizeof *callback; i++)
+		if (!callback[i])
+			fail_msg("callback %zu is not set", i);
+	decoder_calls++;
+	return real(data, size, callbacks, context);
+}
+
+static void every_callback_is_set_and_other_simple_values_are_refused(void **state)
+{
+	const size_t calls_before = decoder_calls;
+
+	(void)state;
+	for (unsigned first = 0xE0; first <= 0xFF; first++) {
+		const uint8_t data[9] = {(uint8_t)first, 0x20};
+		bool is_bool_or_null = first >= 0xF4 && first <= 0xF6;
+
+		for (size_t size = 1; size <= sizeof data; size++) {
+			struct cbor in;
+
+			cbor_init(&in, bytes_of(data, size));
+			cbor_skip(&in);
+			assert_int_equal(cbor_end(&in), is_bool_or_null && size == 1 ? OK : ERROR_MALFORMED);
+		}
+	}
+	assert_true(decoder_calls > calls_before);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -469,6 +508,7 @@ int main(void)
 		cmocka_unit_test(message_round_trips),
 		cmocka_unit_test(whole_items_are_taken),
 		cmocka_unit_test(what_is_not_deterministic_is_refused),
+		cmocka_unit_test(every_callback_is_set_and_other_simple_values_are_refused),
 		cmocka_unit_test(errors_stick),
 		cmocka_unit_test(counts_and_sizes_are_held),
 		cmocka_unit_test(too_little_or_too_much_read_is_seen),

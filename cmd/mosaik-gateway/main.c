@@ -24,7 +24,7 @@
 #define IDLE_SECONDS 60
 #define SPARE_CONNECTIONS 64 /* beyond the open requests, so that a further request can be refused with a reason */
 #define OTHER_FILES 96 /* descriptors of the node, of child processes, and of connections that are closing */
-#define TOKEN_FILE_MAX ((size_t)1 << 20)
+#define TOKEN_FILE_MAX ((size_t)16 << 20)
 #define STOP_TIME 5000 /* msec for open requests after a signal */
 #define STOP_CHECK_INTERVAL 50 /* msec; the last byte of a response may leave without waking the loop */
 
@@ -38,6 +38,8 @@ static void read_tokens(const char *path, struct token_list *out)
 	const char *problem;
 	struct stat status;
 
+	if (reason == EFBIG)
+		fail(EXIT_CONFIG, "token", NULL, "token file '%s': it is larger than %zu MiB", path, TOKEN_FILE_MAX >> 20);
 	if (reason != 0)
 		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, strerror(reason));
 	if (encoding_decode(buffer_bytes(&content), &text, &problem) != OK)
@@ -49,8 +51,6 @@ static void read_tokens(const char *path, struct token_list *out)
 			fault.text);
 	if (stat(path, &status) == 0 && (status.st_mode & S_IROTH))
 		warn("every user can read the token file '%s'; use chmod o-r", path);
-	if (out->quoted_line > 0)
-		warn("the token in line %zu of '%s' includes its quotes", out->quoted_line, path);
 	buffer_fini_secret(&text);
 	buffer_fini_secret(&content);
 }

@@ -145,8 +145,19 @@ load gateway
 	gateway g --token-file token
 	get 400 map/m/put -d '' -H "Authorization: Bearer $TOKEN"
 	echo "\"$TOKEN\"" >token
-	gateway quoted --token-file token
-	grep -q 'includes its quotes' quoted.err
+	run -78 mosaik-gateway --listen ./quoted --token-file token
+	[[ $output == *'line 1, word 1: a token has no comma or quote'* ]]
+}
+
+@test "a long token file is read whole or refused" {
+	local token=0123456789abcdef0123456789abcdef
+	(umask 077 && printf '#%*s\n%s metrics\n' $(((1 << 20) - 2 - ${#token})) '' "$token" >tokens)
+	gateway g --token-file tokens
+	get 200 ../metrics -H "Authorization: Bearer $token"
+	get 403 map/m/clear -d '' -H "Authorization: Bearer $token"
+	printf '#%*s\n' $((15 << 20)) '' >>tokens
+	run -78 mosaik-gateway --listen ./long --token-file tokens
+	[[ $output == *'larger than 16 MiB'* ]]
 }
 
 @test "every route needs its permission of a token, which is checked before the body" {
@@ -154,7 +165,7 @@ load gateway
 	(umask 077 && python3 -B "$BATS_TEST_DIRNAME/gateway_tokens.py" file >tokens)
 	ready mosaik-gateway --listen 127.0.0.1:0 --token-file tokens >url
 	GATEWAY=$(<url) python3 -B "$BATS_TEST_DIRNAME/gateway_tokens.py"
-	printf '%032d read:map/m\n%032d %032d\n' 1 2 3 >tokens
+	printf 'abcdefgh%024d read:map/m\nabcdefgh%024d %032d\n' 1 2 3 >tokens
 	run -78 mosaik-gateway --listen 127.0.0.1:0 --token-file tokens
 	[[ $output == *'line 2, word 2: a permission is'* && $output != *000000* ]]
 }

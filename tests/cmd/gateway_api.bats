@@ -48,7 +48,7 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 }
 
 @test "the health check needs no token, and follows the network" {
-	(umask 077 && printf %032d 0 >token)
+	(umask 077 && openssl rand -hex 16 >token)
 	gateway g --token-file token
 	get 401 ../metrics
 	get 503 ../health

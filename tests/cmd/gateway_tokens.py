@@ -23,7 +23,7 @@ STREAM_VERBS = {
 
 
 def token(permission: str) -> str:
-    return f"{PERMISSIONS.index(permission):032}"
+    return f"abcdefgh{PERMISSIONS.index(permission):024}"
 
 
 def send(method: str, path: str, authorization: str) -> http.client.HTTPConnection:

@@ -38,7 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (host_certificate_decode(input, &certificate) == OK)
 		ASSERT(certificate.serial != HOST_SERIAL_CA || !host_may(&certificate, ACCESS_READ, &target));
 	if (permission_grants(input, ACCESS_WRITE, &target))
-		ASSERT(permission_problem(input) == NULL && permission_grants(input, ACCESS_READ, &target));
+		ASSERT(permission_is_known(input) && permission_grants(input, ACCESS_READ, &target));
 	access_free(access);
 	return 0;
 }

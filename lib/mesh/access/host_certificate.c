@@ -57,7 +57,7 @@ static void read_permissions(struct cbor *in, struct host_certificate *out)
 	for (size_t i = 0; i < count; i++) {
 		struct bytes permission = cbor_text(in);
 
-		if (permission_problem(permission) == NULL)
+		if (permission_is_known(permission))
 			out->permission[out->permission_count++] = permission;
 	}
 }

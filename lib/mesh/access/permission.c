@@ -95,7 +95,7 @@ static const char *parse(struct bytes text, struct permission *out)
 	return parse_name(text, out);
 }
 
-const char *permission_problem(struct bytes text)
+static const char *problem_of_syntax(struct bytes text)
 {
 	struct permission permission;
 
@@ -104,6 +104,16 @@ const char *permission_problem(struct bytes text)
 	if (!text_is_printable(text))
 		return "a permission is UTF-8 text without control characters";
 	return text_is(text, "all") ? NULL : parse(text, &permission);
+}
+
+const char *permission_problem(struct bytes text)
+{
+	return text_ends_with(text, ",") ? "a permission does not end in a comma" : problem_of_syntax(text);
+}
+
+bool permission_is_known(struct bytes text)
+{
+	return problem_of_syntax(text) == NULL;
 }
 
 static bool verb_includes(enum access_verb held, enum access_verb wanted, bool is_stream)

@@ -24,6 +24,7 @@ struct access_target {
 
 /* Returns NULL if the text is a valid permission, and otherwise a static sentence that says what is wrong. */
 const char *permission_problem(struct bytes text);
+bool permission_is_known(struct bytes text); /* for an issued certificate, in which a name may end in a comma */
 bool permission_grants(struct bytes text, enum access_verb verb, const struct access_target *target);
 bool permission_allows_serving(struct bytes text);   /* of any store or group */
 /* Writes the permission that grants exactly this, for messages. A long name is cut off. */

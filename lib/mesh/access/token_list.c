@@ -20,6 +20,25 @@ static const char *problem_of_permission(struct bytes word)
 	return text_is(word, TOKEN_METRICS) || text_is(word, TOKEN_STATUS) ? NULL : permission_problem(word);
 }
 
+static size_t count_different(struct bytes text)
+{
+	bool is_seen[UINT8_MAX + 1] = {};
+	size_t count = 0;
+
+	for (size_t i = 0; i < text.size; i++) {
+		count += !is_seen[text.data[i]];
+		is_seen[text.data[i]] = true;
+	}
+	return count;
+}
+
+static bool has_inner_equals_sign(struct bytes token)
+{
+	text_take(&token, "=");
+	text_span(&token, "=");
+	return token.size > 0;
+}
+
 static const char *problem_of_token(const struct token_list *list, struct bytes token)
 {
 	bool is_valid = token.size >= TOKEN_SIZE_MIN && token.size <= TOKEN_SIZE_MAX;
@@ -31,6 +50,12 @@ static const char *problem_of_token(const struct token_list *list, struct bytes 
 		return "a permission must follow its token, on the same line";
 	if (!is_valid)
 		return "a token has 32 to 4096 ASCII characters without spaces, such as the output of 'openssl rand -hex 32'";
+	if (count_different(token) < TOKEN_DIFFERENT_MIN)
+		return "a token has at least 8 different characters; start a comment with #";
+	if (text_has(token, ',') || text_has(token, '"') || text_has(token, '\''))
+		return "a token has no comma or quote; separate the words of a line with spaces";
+	if (has_inner_equals_sign(token))
+		return "a token has = only at its end; write it without NAME=";
 	if (token_list_find(list, token))
 		return "an earlier line has the same token";
 	return list->count == TOKEN_COUNT_MAX ? "a file has at most 1024 tokens" : NULL;
@@ -46,8 +71,6 @@ static bool add_line(struct token_list *list, struct bytes line, struct token_fa
 	fault->text = problem_of_token(list, word);
 	if (fault->text)
 		return false;
-	if (word.data[0] == '"' || word.data[0] == '\'')
-		list->quoted_line = fault->line;
 	list->grant = memory_grow(list->grant, &list->capacity, list->count + 1, sizeof *list->grant);
 	struct token_grant *grant = &list->grant[list->count++];
 

@@ -14,6 +14,7 @@
 
 #define TOKEN_SIZE_MIN 32 /* characters */
 #define TOKEN_SIZE_MAX 4096
+#define TOKEN_DIFFERENT_MIN 8 /* characters; a ruler or a placeholder has fewer */
 #define TOKEN_COUNT_MAX 1024
 #define TOKEN_METRICS "metrics"
 #define TOKEN_STATUS "status"
@@ -26,7 +27,6 @@ struct token_grant {
 struct token_list { /* zero-initialised is empty */
 	struct token_grant *grant;
 	size_t count, capacity;
-	size_t quoted_line; /* of the last token that starts with a quote; 0: none */
 };
 
 /* It never contains text of the file, which may be a token. */

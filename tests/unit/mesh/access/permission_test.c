@@ -80,7 +80,7 @@ static void mistakes_are_named(void **state)
 		{"read:conf", "VERB:KIND/NAME"}, {"get:map/a", "the verb"}, {"read:store/a", "the kind"},
 		{"work:pqueue/a", "needs write"}, {"read:map/", "missing"}, {"read:map/a,write:map/b", "list"},
 		{"read:map/* write:map/b", "list"}, {"read:map/*a", "only end"}, {"write:locks/deploy", "locks/all"},
-		{"read:map/a\r", "control"}, {"read:map/\xff", "UTF-8"}};
+		{"read:map/a\r", "control"}, {"read:map/\xff", "UTF-8"}, {"read:map/a,", "comma"}};
 	char long_name[PERMISSION_MAX + 2] = "read:map/";
 
 	(void)state;
@@ -90,6 +90,7 @@ static void mistakes_are_named(void **state)
 		assert_non_null(problem);
 		assert_non_null(strstr(problem, rows[i][1]));
 	}
+	assert_true(permission_is_known(bytes_of_text("read:map/a,")));
 	memset(long_name + 9, 'a', PERMISSION_MAX - 9);
 	assert_null(permission_problem(bytes_of_text(long_name)));
 	long_name[PERMISSION_MAX] = 'a';

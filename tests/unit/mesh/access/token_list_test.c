@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#define ONE "11111111111111111111111111111111"
-#define TWO "2222222222222222#2222222222222222"
-#define THREE "33333333333333333333333333333333"
+#define ONE "abcdefg1111111111111111111111111"
+#define TWO "abcdefg222222222#2222222222222222"
+#define THREE "abcdefg+/333333333333333333333=="
 
 static void a_token_has_the_permissions_of_its_line(void **state)
 {
@@ -47,6 +47,14 @@ static void a_fault_names_its_line_and_word(void **state)
 		{ONE "\nshort\n", "32 to 4096", 2, 1},
 		{ONE "\n" ONE " metrics", "same token", 2, 1},
 		{ONE " metrics " TWO, "VERB:KIND/NAME", 1, 3},
+		{ONE "\n----------------------------------------\n", "8 different", 2, 1},
+		{"abcdefgabcdefgabcdefgabcdefgabcdefg", "8 different", 1, 1},
+		{ONE ",read:map/conf", "comma", 1, 1},
+		{"\"" ONE "\"", "quote", 1, 1},
+		{"'" ONE "' metrics", "quote", 1, 1},
+		{"TOKEN=" ONE, "NAME=", 1, 1},
+		{"TOKEN=" THREE, "NAME=", 1, 1},
+		{ONE " read:map/a, read:map/b", "comma", 1, 2},
 		{ONE " work:pqueue/jobs", "only to streams", 1, 2},
 		{ONE "\n\twrite:stream/a-name-that-is-long-enough\n", "same line", 2, 1},
 	};

@@ -77,14 +77,14 @@ static void write_file(const struct ca_directory *ca, const char *name, struct b
 static void read_file(const struct ca_directory *ca, const char *name, size_t most, struct buffer *out)
 {
 	int fd = openat(ca->fd, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	int error = fd < 0 ? errno : file_read(fd, most + 1, out);
+	int error = fd < 0 ? errno : file_read(fd, most, out);
 
 	if (error == ENOENT)
 		fail_damaged(ca, name, "is missing");
+	if (error == EFBIG)
+		fail_damaged(ca, name, "is too large");
 	if (error != 0)
 		fail_storage(ca, "read", name, error);
-	if (out->size > most)
-		fail_damaged(ca, name, "is too large");
 	close(fd);
 }
 

@@ -69,8 +69,8 @@ static void read_config(const char *path, struct buffer *text, struct word_list 
 {
 	int error = file_read_path(path, CONFIG_SIZE_MAX, text);
 
-	if ((error != 0 && error != ENOENT) || text->size == CONFIG_SIZE_MAX)
-		fail(EXIT_CONFIG, "config", NULL, "cannot read '%s': %s", path, strerror(error != 0 ? error : EFBIG));
+	if (error != 0 && error != ENOENT)
+		fail(EXIT_CONFIG, "config", NULL, "cannot read '%s': %s", path, strerror(error));
 	words_begin(words, "");
 	unsigned line = text->size > 0 ? words_of_file(words, buffer_bytes(text)) : 0;
 	if (line != 0)

@@ -496,9 +496,7 @@ const char *config_path(int argc, char **argv)
 /* Returns false, with errno set, if the file cannot be read. */
 static bool read_file(const char *path, struct buffer *out)
 {
-	int error = file_read_path(path, FILE_SIZE_MAX, out);
-
-	errno = out->size == FILE_SIZE_MAX ? EFBIG : error;
+	errno = file_read_path(path, FILE_SIZE_MAX, out);
 	return errno == 0;
 }
 

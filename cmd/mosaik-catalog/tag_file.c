@@ -42,9 +42,9 @@ static const char *read_regular(const char *path, struct buffer *out)
 	if (fd < 0)
 		return strerror(errno);
 	if (fstat(fd, &about) == 0 && S_ISREG(about.st_mode)) {
-		int reason = file_read(fd, FILE_MAX + 1, out);
+		int reason = file_read(fd, FILE_MAX, out);
 
-		problem = reason != 0 ? strerror(reason) : out->size > FILE_MAX ? "larger than 1 MiB" : NULL;
+		problem = reason == EFBIG ? "larger than 1 MiB" : reason != 0 ? strerror(reason) : NULL;
 	}
 	close(fd);
 	return problem;

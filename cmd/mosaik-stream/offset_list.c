@@ -4,6 +4,7 @@
 #include "cmd/mosaik-stream/offset_list.h"
 
 #include <inttypes.h>
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -20,9 +21,9 @@ static struct text_in *read_text(void)
 {
 	struct text_in *text = text_in_new(TEXT_LINES, INPUT_MAX);
 	struct buffer input = {0};
-	int error = file_read(STDIN_FILENO, INPUT_MAX + 1, &input);
+	int error = file_read(STDIN_FILENO, INPUT_MAX, &input);
 
-	if (input.size > INPUT_MAX)
+	if (error == EFBIG)
 		fail(EXIT_DATA, "too-large", NULL, "stdin exceeds the limit of %zu bytes", INPUT_MAX);
 	if (error != 0)
 		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(error));

@@ -84,7 +84,7 @@ static void add_file(struct tdx_collateral *collateral, const char *directory, c
 	if (*name == '.' || snprintf(path, sizeof path, "%s/%s", directory, name) >= (int)sizeof path ||
 		stat(path, &about) != 0 || !S_ISREG(about.st_mode))
 		return;
-	error = file_read_path(path, TDX_COLLATERAL_FILE_MAX + 1, &file);
+	error = file_read_path(path, TDX_COLLATERAL_FILE_MAX, &file);
 	if (error != 0 || !tdx_collateral_add(collateral, buffer_bytes(&file)))
 		warn("'%s' is ignored: %s", path, error != 0 ? strerror(error) : "it is not TDX collateral");
 	buffer_fini(&file);

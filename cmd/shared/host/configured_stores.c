@@ -15,7 +15,7 @@
 #include "io/os/file.h"
 
 #define FILE_NAME ".configured"
-#define FILE_SIZE_MAX (1 << 20)
+#define FILE_SIZE_MAX (64 << 20) /* bytes; more than a configuration file and a command line can name */
 
 static int open_list(const char *directory, int flags)
 {

@@ -161,7 +161,7 @@ static int read_file(const char *path, struct buffer *out)
 		return errno == ENOENT || errno == ENOTDIR ? 0 : errno;
 	if (!S_ISREG(about.st_mode))
 		return 0;
-	return about.st_size >= FILE_SIZE_MAX ? EFBIG : file_read_path(path, FILE_SIZE_MAX, out);
+	return file_read_path(path, FILE_SIZE_MAX, out);
 }
 
 const char *host_config_path(void)

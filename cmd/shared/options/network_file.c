@@ -141,9 +141,9 @@ static void read_peers(const char *path, struct buffer *out)
 		return;
 	if (fd < 0 || fstat(fd, &about) != 0)
 		refuse_peers(path, strerror(errno));
-	int error = file_read(fd, PEERS_FILE_MAX + 1, out);
-	if (error != 0 || out->size > PEERS_FILE_MAX)
-		refuse_peers(path, error != 0 ? strerror(error) : "it is too large");
+	int error = file_read(fd, PEERS_FILE_MAX, out);
+	if (error != 0)
+		refuse_peers(path, error == EFBIG ? "it is too large" : strerror(error));
 	if ((about.st_mode & (S_IWGRP | S_IWOTH)) != 0 || (about.st_uid != geteuid() && about.st_uid != 0))
 		refuse_peers(path, "other users can change it; run chown and chmod go-w on it");
 	close(fd);
@@ -188,8 +188,14 @@ static bool has_header(const char *name)
 	struct stat about;
 	bool has = false;
 
-	if (stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, PEERS_FILE_MAX, &file) == 0)
+	if (stat(name, &about) != 0 || !S_ISREG(about.st_mode))
+		return false;
+	int fd = open(name, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	if (file_read_part(fd, PEERS_FILE_MAX, &file) == 0) /* read_peers refuses a larger file that has the header */
 		(void)decode_peers(&file);
+	close(fd);
 	for (struct bytes text = buffer_bytes(&file); text.size > 0 && !has;)
 		has = text_is(text_trim(text_take(&text, "\r\n"), TEXT_SPACE), PEERS_FILE_HEADER);
 	buffer_fini(&file);

@@ -69,12 +69,11 @@ void validator_rule_read_policy(const char *path, struct tdx_policy *out)
 {
 	struct tdx_policy_problem problem;
 	struct buffer text = {0};
-	int error = file_read_path(path, TDX_POLICY_FILE_MAX + 1, &text);
+	int error = file_read_path(path, TDX_POLICY_FILE_MAX, &text);
 	bool is_valid;
 
-	if (error != 0 || text.size > TDX_POLICY_FILE_MAX)
-		fail(EXIT_CONFIG, "tdx-policy", NULL, "cannot read policy '%s': %s", path,
-			strerror(error != 0 ? error : EFBIG));
+	if (error != 0)
+		fail(EXIT_CONFIG, "tdx-policy", NULL, "cannot read policy '%s': %s", path, strerror(error));
 	is_valid = tdx_policy_parse(buffer_bytes(&text), out, &problem);
 	buffer_fini(&text);
 	if (!is_valid && problem.line > 0)

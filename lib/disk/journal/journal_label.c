@@ -38,7 +38,7 @@ struct spool_counter journal_label_read_counter(const struct journal_label *labe
 {
 	struct buffer content = {0};
 	char path[PATH_MAX];
-	int error = file_read_path(path_of(label, spool_counter_name(file), path), COUNTER_SIZE_MAX + 1, &content);
+	int error = file_read_path(path_of(label, spool_counter_name(file), path), COUNTER_SIZE_MAX, &content);
 	struct spool_counter counter = {.state = error == ENOENT ? COUNTER_MISSING : COUNTER_DAMAGED};
 
 	if (error == 0)

@@ -241,7 +241,7 @@ static int overwrite(int fd, struct bytes file, bool is_synced)
 	struct buffer old = {0};
 	struct stat info;
 
-	if (is_synced && file_read(fd, file.size, &old) != 0)
+	if (is_synced && file_read_part(fd, file.size, &old) != 0)
 		buffer_clear(&old);
 	int error = write_changes(fd, file, buffer_bytes(&old));
 

@@ -73,7 +73,7 @@ static int sync_and_verify(struct archive_job *job)
 	hash_init(&hash);
 	do {
 		buffer_clear(&job->part);
-		int error = file_read(job->fd, PART_SIZE, &job->part);
+		int error = file_read_part(job->fd, PART_SIZE, &job->part);
 
 		if (error != 0)
 			return error;
@@ -221,7 +221,7 @@ int archive_file_read(const char *path, struct buffer *out)
 	/* A device such as /dev/zero would never end. */
 	error = fstat(fd, &file) != 0 ? errno : S_ISCHR(file.st_mode) || S_ISBLK(file.st_mode) ? ENOTSUP : 0;
 	if (error == 0)
-		error = file_read(fd, SNAPSHOT_CHUNK_SIZE, out);
+		error = file_read_part(fd, SNAPSHOT_CHUNK_SIZE, out);
 	if (error == 0 && archive_open(buffer_bytes(out), &(struct archive){0}) != ERROR_MALFORMED)
 		error = file_read(fd, SIZE_MAX, out);
 	close(fd);

@@ -161,7 +161,7 @@ static int open_log(const char *path, int flags)
 /* Reads the first `size` bytes into the empty buffer, or fewer if the file is shorter. */
 static int read_start(int fd, size_t size, struct buffer *out)
 {
-	return lseek(fd, 0, SEEK_SET) == 0 ? file_read(fd, size, out) : errno;
+	return lseek(fd, 0, SEEK_SET) == 0 ? file_read_part(fd, size, out) : errno;
 }
 
 /* Frees the buffer, so that it takes no memory during the sync that follows. */

@@ -73,7 +73,6 @@ static enum error check_file(int fd)
 enum error key_read_file(const char *path, bool only_ours, size_t most, struct buffer *out)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), saved;   /* a pipe in its place must not block us */
-	size_t start = out->size;
 	enum error error = OK;
 
 	if (fd < 0)
@@ -81,9 +80,8 @@ enum error key_read_file(const char *path, bool only_ours, size_t most, struct b
 	if (only_ours)
 		error = check_file(fd);
 	if (error == OK) {
-		/* Ask for one byte more than allowed, to notice a larger file. */
-		errno = file_read(fd, most + 1, out);
-		error = errno != 0 ? ERROR_SYSTEM : out->size - start > most ? ERROR_FULL : OK;
+		errno = file_read(fd, most, out);
+		error = errno == EFBIG ? ERROR_FULL : errno != 0 ? ERROR_SYSTEM : OK;
 	}
 	saved = errno;
 	close(fd);

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "core/base/memory.h"
 #include "core/base/minmax.h"
 
 #define READ_SIZE (1u << 20)
@@ -37,12 +38,16 @@ static int read_from(int fd, off_t offset, size_t most, struct buffer *out)
 
 int file_read(int fd, size_t most, struct buffer *out)
 {
-	return read_from(fd, -1, most, out);
-}
+	const size_t start = out->size;
+	int error = read_from(fd, -1, most < SIZE_MAX ? most + 1 : most, out);
 
-int file_read_at(int fd, uint64_t offset, size_t most, struct buffer *out)
-{
-	return offset > INT64_MAX ? EINVAL : read_from(fd, (off_t)offset, most, out);
+	if (error == 0 && out->size - start > most)
+		error = EFBIG;
+	if (error != 0 && out->size > start) {
+		memory_wipe(out->data + start, out->size - start); /* it may be a secret, which the caller cannot wipe */
+		out->size = start;
+	}
+	return error;
 }
 
 int file_read_path(const char *path, size_t most, struct buffer *out)
@@ -54,6 +59,16 @@ int file_read_path(const char *path, size_t most, struct buffer *out)
 	error = file_read(fd, most, out);
 	close(fd);
 	return error;
+}
+
+int file_read_part(int fd, size_t size, struct buffer *out)
+{
+	return read_from(fd, -1, size, out);
+}
+
+int file_read_at(int fd, uint64_t offset, size_t size, struct buffer *out)
+{
+	return offset > INT64_MAX ? EINVAL : read_from(fd, (off_t)offset, size, out);
 }
 
 int file_write(int fd, struct bytes data)

@@ -8,10 +8,12 @@
 
 #include "core/base/bytes.h"
 
-/* Appends to `out` until the end of the file, but at most `most` bytes. Up to 1 MiB, the buffer grows only once. */
+/* Appends the rest of the file to `out`. EFBIG: it has more than `most` bytes. After any error, `out` has its earlier content. */
 int file_read(int fd, size_t most, struct buffer *out);
-int file_read_at(int fd, uint64_t offset, size_t most, struct buffer *out); /* leaves the position of `fd` */
 int file_read_path(const char *path, size_t most, struct buffer *out);
+/* Appends the next `size` bytes, or fewer at the end of the file. Up to 1 MiB, the buffer grows only once. */
+int file_read_part(int fd, size_t size, struct buffer *out);
+int file_read_at(int fd, uint64_t offset, size_t size, struct buffer *out); /* the same; leaves the position of `fd` */
 int file_write(int fd, struct bytes data);
 
 struct file_inode {

@@ -14,7 +14,7 @@
 #include "core/base/minmax.h"
 #include "io/os/file.h"
 
-#define TEXT_MAX 16384 /* bytes of a file */
+#define TEXT_MAX (1 << 20) /* bytes of a file; the status of a process lists up to 65,536 groups */
 
 /* Returns a string for memory_free, which is empty if the file cannot be read. */
 static char *read_text(const char *directory, const char *name)

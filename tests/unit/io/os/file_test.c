@@ -42,7 +42,7 @@ static void a_file_is_replaced_completely_or_not_at_all(void **state)
 	assert_int_equal(directory_make_all("a/b"), 0);
 	assert_int_equal(file_replace("a/b", &file), 0);
 	assert_int_equal(directory_make_all("a/b/f/c"), ENOTDIR);
-	assert_holds("a/b/f", 3, "fir");
+	assert_holds("a/b/f", 5, "first");
 	file.prepare = run_out_of_space;
 	file.context = "partial";
 	assert_int_equal(file_replace("a/b", &file), ENOSPC);
@@ -69,10 +69,29 @@ static void an_inode_is_found_by_path_and_by_descriptor(void **state)
 	close(fd);
 }
 
+static void a_file_is_read_whole_or_refused(void **state)
+{
+	struct buffer content = {0};
+	int ends[2];
+
+	(void)state;
+	buffer_append(&content, bytes_of_text("earlier "));
+	assert_int_equal(file_read_path("/dev/zero", 3 << 20, &content), EFBIG);
+	assert_int_equal(pipe(ends), 0);
+	assert_int_equal(file_write(ends[1], bytes_of_text("part12345")), 0);
+	close(ends[1]);
+	assert_int_equal(file_read_part(ends[0], 4, &content), 0);
+	assert_int_equal(file_read(ends[0], 4, &content), EFBIG);
+	assert_true(bytes_equal(buffer_bytes(&content), bytes_of_text("earlier part")));
+	close(ends[0]);
+	buffer_fini(&content);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_file_is_replaced_completely_or_not_at_all),
+		cmocka_unit_test(a_file_is_read_whole_or_refused),
 		cmocka_unit_test(an_inode_is_found_by_path_and_by_descriptor),
 	};
 

@@ -23,7 +23,7 @@ int main(int argc, char **argv)
 
 	ignore_network_if_joining(argv);
 	int first = options_parse(&command, argc, argv, &settings);
-	const struct access_row *route = (const void *)options_subcommand(&command, &settings.common, argv[first]);
+	const struct access_row *route = (const void *)options_subcommand(&command, argv[first]);
 	char **operand = argv + first + 1;
 	int count = argc - first - 1;
 

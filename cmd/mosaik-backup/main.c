@@ -20,7 +20,7 @@ int main(int argc, char **argv)
 {
 	struct backup_settings settings = settings_defaults;
 	int first = options_parse(&command, argc, argv, &settings);
-	const struct backup_row *verb = (const void *)options_subcommand(&command, &settings.common, argv[first]);
+	const struct backup_row *verb = (const void *)options_subcommand(&command, argv[first]);
 	int status;
 
 	if (first + 1 == argc || argv[first + 1][0] == '\0')

@@ -183,7 +183,7 @@ void serve_line_read(const char *text, void (*each)(void *self, const struct sto
 	if (!words_split(&words, text))
 		usage_error("--serve \"%s\": a quote is not closed", text);
 	first = options_parse_inner(&command, words.count, words.word, &settings);
-	kind = options_subcommand(&command, &settings.common, words.word[first])->name;
+	kind = options_subcommand(&command, words.word[first])->name;
 	check(&settings);
 	if (first + 1 == words.count)
 		usage_error("--serve \"%s\": the name of the %s is missing", text, kind);

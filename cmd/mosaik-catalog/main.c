@@ -21,7 +21,7 @@ const struct catalog *subcommand_connect(struct catalog_client *guest)
 
 static int run(struct catalog_settings *settings, int count, char **operand)
 {
-	const struct catalog_row *route = (const void *)options_subcommand(&command, &settings->common, operand[0]);
+	const struct catalog_row *route = (const void *)options_subcommand(&command, operand[0]);
 
 	if (route->span != CATALOG_OFFLINE)
 		options_require_network(&settings->common);

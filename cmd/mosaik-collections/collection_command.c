@@ -156,7 +156,7 @@ static void settle_worker(const struct command *command, const struct verb *verb
 static int run(enum collection_kind kind, const struct command *command, struct collection_settings *settings,
 	const struct words *words)
 {
-	const struct verb *row = (const void *)options_subcommand(command, &settings->common, words->operand[0]);
+	const struct verb *row = (const void *)options_subcommand(command, words->operand[0]);
 	const struct route *route = &routes[row->action];
 	const char *verb = row->row.name;
 	int behind = settings->common.behind;

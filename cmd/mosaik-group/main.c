@@ -32,7 +32,7 @@ static int lock_recover_run(const struct group_settings *settings)
 
 static int run(struct group_settings *settings, int count, char **operand)
 {
-	const struct group_row *route = (const void *)options_subcommand(&command, &settings->common, operand[0]);
+	const struct group_row *route = (const void *)options_subcommand(&command, operand[0]);
 	struct invocation invocation = {.settings = settings, .group = operand[1], .operand = operand + 2, .count = count - 2};
 
 	settings->common.json = settings->common.json || settings->common.framing == FRAMING_JSON;

@@ -193,7 +193,7 @@ int main(int argc, char **argv)
 {
 	struct key_settings settings = settings_defaults;
 	int first = options_parse(&command, argc, argv, &settings), count = argc - first - 1;
-	const struct key_row *verb = (const void *)options_subcommand(&command, &settings.common, argv[first]);
+	const struct key_row *verb = (const void *)options_subcommand(&command, argv[first]);
 	struct keypair pair;
 
 	if (count > verb->operands_max)

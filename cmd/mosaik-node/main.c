@@ -7,7 +7,7 @@
 
 static int run(struct node_settings *settings, int count, char **operand)
 {
-	const struct node_row *verb = (const void *)options_subcommand(&command, &settings->common, operand[0]);
+	const struct node_row *verb = (const void *)options_subcommand(&command, operand[0]);
 	int wanted = verb->needs ? 2 : 1, most = wanted + (verb->target == NODE_HAS_OPERANDS);
 
 	if (count > most)

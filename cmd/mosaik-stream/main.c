@@ -6,7 +6,7 @@
 
 static int run(struct stream_settings *settings, int count, char **operand)
 {
-	const struct stream_row *verb = (const void *)options_subcommand(&command, &settings->common, operand[0]);
+	const struct stream_row *verb = (const void *)options_subcommand(&command, operand[0]);
 
 	if (count <= verb->operands_min)
 		usage_error("%s needs %s", verb->row.name, verb->row.operands);

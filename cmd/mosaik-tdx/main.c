@@ -27,7 +27,7 @@ int main(int argc, char **argv)
 {
 	struct tdx_settings settings = settings_defaults;
 	int first = options_parse(&command, argc, argv, &settings), count = argc - first - 1, status;
-	const struct tdx_row *verb = (const void *)options_subcommand(&command, &settings.common, argv[first]);
+	const struct tdx_row *verb = (const void *)options_subcommand(&command, argv[first]);
 	int least = verb->needs != NULL, most = least + (verb->input == TDX_READS_TICKET);
 	char **operand = argv + first + 1;
 	struct buffer input = {0};

@@ -231,7 +231,7 @@ without_reader() {
 		read -r -a arguments <<<"$words"
 		[[ ${arguments[0]} == @(key|tdx) ]] || arguments+=(-w inf)
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" </dev/null
-		[[ ${lines[0]} == *"error[usage]: '${arguments[1]}'"*" does not accept --"* ]]
+		[[ ${lines[0]} == *"error[usage]: --"*" does not apply to '${arguments[1]}'" ]]
 	done
 	[ ! -e new ]
 	for words in "map keys m -o value" "map keys m -o key,value" "map len m -o key" "map put m k v -o key" "map watch m -o bogus" \

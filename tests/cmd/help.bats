@@ -78,7 +78,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 	[ "$(mosaik-pqueue len s)" = 0 ]
 	run -64 mosaik-cell del s
 	run -64 mosaik-map rm s c --ttl 1h
-	[[ $output == *"'rm' does not accept --ttl"* ]]
+	[[ $output == *"--ttl does not apply to 'rm'"* ]]
 
 	[ "$(mosaik-map members s -j | jq -c '[.up, .is_up]')" = '["yes",true]' ]
 	[ "$(mosaik-map status s -j | jq -c '[.split, .is_split, .is_online, .is_changing]')" = '["no",false,true,false]' ]

@@ -180,7 +180,7 @@ is_restored() { shows "$1" "$2" "$2" "${edited:-$shown}"; }
 		[[ $output == *"$1"* ]]
 	}
 	refused '--replicas --on --quota --capacity' pqueue edit s
-	refused "'edit' does not accept --lan" map edit s --lan
+	refused "--lan does not apply to 'edit'" map edit s --lan
 	refused "unknown option '--capacity'" map edit s --capacity 5
 	refused 'at least 64K' map edit s --quota 100
 	refused 'a positive number or none' pqueue edit s --capacity 0

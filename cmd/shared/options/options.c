@@ -864,12 +864,20 @@ static void try_memory(void)
 /* Returns the index of the first operand. */
 static int parse_all(struct parse *parse, int argc, char **argv)
 {
+	struct common *common = parse->settings;
+	bool was_off[OPTIONS_ROWS_MAX];
 	int first;
 
 	options_rows(parse->command, &parse->rows);
+	for (size_t i = 0; i < parse->rows.count; i++)
+		was_off[i] = options_is_off(parse->rows.row[i], common);
 	build_getopt(parse);
 	first = parse_line(parse, argc, argv);
 	parse_environment(parse);
+	for (size_t i = 0; i < parse->rows.count; i++)
+		if (parse->given[i] != BY_NOBODY && !(was_off[i] && options_is_off(parse->rows.row[i], common)))
+			common->active[i / 64] |= UINT64_C(1) << i % 64;
+	options_check_modes(parse->command, common, first < argc ? argv[first] : NULL);
 	return first;
 }
 

@@ -119,7 +119,8 @@ struct common {
 	msec stats;                  /* period; MSEC_NEVER: off */
 	bool has_network, has_timeout, has_wait;   /* given by option or environment */
 	int behind;                  /* how many of the last operands came after "--" */
-	uint64_t said[2];            /* one bit for each option on the command line, for options_subcommand */
+	uint64_t said[2];            /* one bit for each option on the command line, for options_was_typed */
+	uint64_t active[2];          /* the same for each option that is in effect; see struct option_modes */
 };
 
 /* Returns whether -w was given and is not "inf". */
@@ -140,6 +141,21 @@ struct help_note {
 	const char *text;                      /* one line of up to 50 columns; NULL: the option is left out */
 };
 
+/*
+ * The modes in which some options apply. Each list is separated by blanks. A mode is the long name of another option, CMD for
+ * words after "--", or an upper-case word that the program passes to options_enter_mode.
+ *
+ * An option is in effect if the command line or a variable gives it, whatever its value. The exception is a flag, number or
+ * duration that is off or 0 by default, and is set to that.
+ */
+struct option_modes {
+	const char *options;                   /* long names; NULL ends a table */
+	const char *only_with;                 /* all of these modes are required; NULL: none */
+	const char *not_with;                  /* each of these modes is refused; NULL: none */
+	const char *subcommands;               /* to which the row is limited; NULL: all */
+	const char *advice;                    /* the reason or the remedy, for the message; NULL: none */
+};
+
 struct command {
 	const char *name;                      /* "mosaik-produce" */
 	const char *usage;                     /* one line after the name: "[options] STREAM" */
@@ -147,13 +163,14 @@ struct command {
 	const struct option_row *options;      /* its own rows; may be NULL */
 	const struct subcommand *subcommands;  /* NULL: none */
 	size_t subcommand_size;                /* of a row of that table; 0: it is only a struct subcommand */
+	const struct option_modes *modes;      /* NULL: options are limited only by the rows of the subcommands */
 	const struct help_note *notes;         /* NULL: none */
 	const char *common;                    /* long names of the common options that it takes: "network peer no-local" */
 	const char *kinds;                     /* of the stores whose settings are options (setting_options.h); NULL: none */
 	const char *framings;                  /* names of the framings that it takes; NULL: all */
 	bool framing_of_input;                 /* -F says how stdin is framed; -j beside it is about stdout alone */
 	const char *environment_prefix;        /* e.g. "MOSAIK_BOOTSTRAP_"; NULL: none */
-	void (*check)(const void *settings);   /* called last: calls usage_error for contradictions; NULL: nothing to check */
+	void (*check)(const void *settings);   /* called last: calls usage_error for invalid values; NULL: nothing to check */
 	const char *operand_option;            /* long name of an option that is refused twice, whatever its kind or value; NULL: none */
 	const char *operand_hint;              /* how to give several of them */
 	bool network_optional;                 /* takes -n, but can do without: see options_require_network */
@@ -164,12 +181,13 @@ struct command {
  * Parses argv and the environment into settings, which the caller has filled with defaults; common must be the first
  * member. Options and operands may be mixed; scanning stops at "--", or at the first operand if `stop_at_operand`.
  * argv is reordered so that the operands come last. Returns the index of the first operand. Answers -h, --help, -V,
- * --version and --list-options itself and exits. After a mistake it prints two lines and exits with 64.
+ * --version and --list-options itself and exits. After a mistake it prints two lines and exits with 64. An option that does
+ * not apply to the subcommand or mode is such a mistake, because ignoring it would not do what the user asked for.
  */
 int options_parse(const struct command *command, int argc, char **argv, void *settings);
 /* The same for words inside an option's value, which have options of their own; the process is left as it is. */
 int options_parse_inner(const struct command *command, int argc, char **argv, void *settings);
-/* Like options_parse_inner, but neither reads nor changes the environment, and does not call command->check. */
+/* Like options_parse_inner, but neither reads nor changes the environment, and checks neither modes nor values. */
 int options_parse_words(const struct command *command, int argc, char **argv, void *settings);
 /* Like options_parse_words, for words from one source. Exits with a usage error if they have two different bind addresses. */
 void options_check_one_bind(const struct command *command, int argc, char **argv, void *settings);
@@ -219,10 +237,11 @@ void options_hide(const char *secret);
 struct id options_peer(const char *text);
 /*
  * Returns the row of command->subcommands with the name `word`, or with its synonym. Exits with 64 if word is NULL or unknown (and
- * suggests the nearest name), or if the command line has an option that this subcommand does not take: ignoring the
- * option would do something else than the user asked for.
+ * suggests the nearest name).
  */
-const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word);
+const struct subcommand *options_subcommand(const struct command *command, const char *word);
+/* For a mode that the operands choose: exits with 64 if an option does not apply in it. phrase: "with several streams". */
+void options_enter_mode(const struct command *command, const struct common *common, const char *word, const char *phrase);
 /* Returns whether the option with this long name was on the command line. */
 bool options_was_typed(const struct command *command, const struct common *common, const char *option);
 /* Returns that row without any check; NULL if there is none, or if `word` is NULL. */

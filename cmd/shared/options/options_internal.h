@@ -43,6 +43,10 @@ const char *options_synonym_of(const struct command *command, const struct subco
 /* Returns whether a row lists the option, so that only such subcommands take it. */
 bool options_is_scoped(const struct command *command, const char *option);
 bool options_is_taken(const struct command *command, const struct subcommand *verb, const char *option);
+/* Whether the row is a flag that is off, or a number or duration that is 0. */
+bool options_is_off(const struct option_row *row, const void *settings);
+/* Exits with 64 if an option does not apply to the mode, or to the subcommand `word`. An unknown subcommand is not checked. */
+void options_check_modes(const struct command *command, const struct common *common, const char *word);
 
 /* verb: the subcommand to describe; NULL: the whole program. */
 void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb);

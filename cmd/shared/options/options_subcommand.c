@@ -1,5 +1,5 @@
 /*
- * options_subcommand.c - finds a subcommand by its name or synonym, and checks that it takes the options that were given.
+ * options_subcommand.c - finds a subcommand by its name or synonym, and the options that it takes.
  */
 #include "cmd/shared/options/options_internal.h"
 
@@ -79,34 +79,7 @@ bool options_is_taken(const struct command *command, const struct subcommand *ve
 	return lists(command, verb, option) || !options_is_scoped(command, option);
 }
 
-static bool is_typed(const struct common *common, size_t row)
-{
-	return (common->said[row / 64] >> row % 64 & 1) != 0;
-}
-
-bool options_was_typed(const struct command *command, const struct common *common, const char *option)
-{
-	struct option_rows rows;
-
-	options_rows(command, &rows);
-	for (size_t i = 0; i < rows.count; i++)
-		if (strcmp(rows.row[i]->name, option) == 0)
-			return is_typed(common, i);
-	return false;
-}
-
-static void refuse_out_of_scope(const struct command *command, const struct common *common, const char *word)
-{
-	const struct subcommand *verb = options_find_subcommand(command, word);
-	struct option_rows rows;
-
-	options_rows(command, &rows);
-	for (size_t i = 0; i < rows.count; i++)
-		if (is_typed(common, i) && !options_is_taken(command, verb, rows.row[i]->name))
-			usage_error("'%s' does not accept --%s", word, rows.row[i]->name);
-}
-
-const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word)
+const struct subcommand *options_subcommand(const struct command *command, const char *word)
 {
 	const struct subcommand *found = options_find_subcommand(command, word);
 
@@ -114,7 +87,6 @@ const struct subcommand *options_subcommand(const struct command *command, const
 	if (!word)
 		usage_error("missing subcommand; usage: %s %s", command->name, command->usage);
 	if (found) {
-		refuse_out_of_scope(command, common, word);
 		options_tell_verb(found->name);
 		return found;
 	}

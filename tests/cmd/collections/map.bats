@@ -43,7 +43,7 @@ load ../collections
 	run -64 mosaik-map -w inf -o key,index ls m
 	[ "${lines[0]}" = "mosaik-map: error[usage]: there is no column 'index'; the columns are key, value, revision" ]
 	run -64 mosaik-map -o key put m k v
-	[ "${lines[0]}" = "mosaik-map: error[usage]: 'put' does not accept --columns" ]
+	[ "${lines[0]}" = "mosaik-map: error[usage]: --columns does not apply to 'put'" ]
 	run -64 mosaik-map -F lines -j ls m
 }
 

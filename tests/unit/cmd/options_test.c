@@ -131,7 +131,7 @@ static struct ending run(const struct command *command, const char *line)
 		dup2(err[1], STDERR_FILENO);
 		first = parse(command, line, &settings);
 		if (command->subcommands)
-			(void)options_subcommand(command, &settings.common, first < argc_copy ? argv_copy[first] : NULL);
+			(void)options_subcommand(command, first < argc_copy ? argv_copy[first] : NULL);
 		if (command->network_optional)
 			options_require_network(&settings.common);
 		options_free(command, &settings);
@@ -443,7 +443,8 @@ static void test_subcommands(void **state)
 	expect_usage(&plain, "-n net xyzzy", "unknown subcommand 'xyzzy'");
 	expect_usage(&plain, "-n net", "missing subcommand; usage: mosaik-test [options] THING");
 	/* An option of another one; what only the environment says is meant for whom it concerns. */
-	expect_usage(&plain, "-n net peers --deep", "'peers' does not accept --deep");
+	assert_string_equal(run(&plain, "-n net peers --deep").err,
+		"mosaik-test: error[usage]: --deep does not apply to 'peers'\ntry: mosaik-test peers -h\n");
 	assert_int_equal(run(&plain, "-n net streams --deep --fast").status, 200);
 	setenv("MOSAIK_DEEP", "1", 1);
 	assert_int_equal(run(&plain, "-n net peers --fast").status, 200);

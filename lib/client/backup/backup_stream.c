@@ -1,6 +1,7 @@
 /* backup_stream.c - see backup_stream.h. */
 #include "client/backup/backup_stream.h"
 
+#include "client/backup/backup_groups.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "stores/collections/sequence.h"
@@ -60,6 +61,8 @@ enum error backup_stream_read(const struct backup_store *store, struct saved_str
 		loaded.ops->free(loaded.self);
 		return ERROR_MALFORMED;
 	}
+	saved.finished.first = stream_state_summary(&loaded)->extents.first;
+	saved.finished.end = store->settings.keep.deletes_finished ? saved.records.first : 0;
 	*state = loaded;
 	*out = saved;
 	return OK;
@@ -79,6 +82,7 @@ struct stream_retention backup_stream_retention(struct bytes content)
 
 static enum stream_save_phase start_again(struct stream_save *save)
 {
+	*save = (struct stream_save){.section = save->section};
 	save->section->offset = 0;
 	return ++save->section->failures < BACKUP_SAVE_TRIES ? STREAM_SAVE_ITEMS : STREAM_SAVE_UNSTABLE;
 }
@@ -97,6 +101,7 @@ static enum stream_save_phase begin_section(struct stream_save *save, uint64_t w
 		return STREAM_SAVE_MALFORMED;
 	enum stream_save_phase phase = id_is_zero(&summary->backup) ? STREAM_SAVE_ITEMS : STREAM_SAVE_RESTORING;
 
+	save->first = summary->extents.first;
 	save->unsaved = (struct range){summary->extents.first, summary->extents.next};
 	save->run = summary->runs > 0 ? summary->run[summary->runs - 1].number : 0;
 	save->section->store.history = summary->history;
@@ -119,8 +124,8 @@ static enum stream_save_phase on_items(struct stream_save *save, uint64_t wall, 
 		return phase;
 	if (rest.size == 0)
 		return after_records(save);
-	while (sequence_next(&rest, &item))
-		save->section->offset++;
+	for (; sequence_next(&rest, &item); save->section->offset++)
+		save->groups_with_losses += backup_groups_has_losses(item, save->first);
 	return rest.size == 0 && backup_write_content(save->section->writer, reply->result) == OK ? phase
 												  : STREAM_SAVE_MALFORMED;
 }
@@ -146,7 +151,31 @@ static enum stream_save_phase on_records(struct stream_save *save, const struct 
 	return error == OK ? after_records(save) : STREAM_SAVE_MALFORMED;
 }
 
-/* The groups have finished the deleted records meanwhile, but their saved checkpoints would count them as lost. */
+static enum stream_save_phase end_section(const struct stream_save *save)
+{
+	return backup_write_section_end(save->section->writer) == OK ? STREAM_SAVE_DONE : STREAM_SAVE_MALFORMED;
+}
+
+static enum stream_save_phase on_losses(struct stream_save *save, const struct restore_reply *reply)
+{
+	struct bytes rest = reply->result, item;
+
+	if (reply->reason != OK)
+		return start_again(save);
+	if (rest.size == 0)
+		return end_section(save);
+	for (; sequence_next(&rest, &item); save->section->offset++) {
+		struct stream_summary *summary = stream_state_decode_summary(item);
+
+		save->first = summary ? summary->extents.first : save->first;
+		stream_state_free_summary(summary);
+		if (backup_groups_has_losses(item, save->first) && save->groups_with_losses-- == 0)
+			return start_again(save);
+	}
+	return rest.size == 0 ? STREAM_SAVE_LOSSES : STREAM_SAVE_MALFORMED;
+}
+
+/* The groups of a work queue have moved on, so newer checkpoints repeat fewer records after a restore. */
 static bool prefers_new_checkpoints(const struct stream_save *save)
 {
 	return save->section->store.settings.keep.deletes_finished && save->section->failures + 1 < BACKUP_SAVE_TRIES;
@@ -161,18 +190,22 @@ static enum stream_save_phase on_info(struct stream_save *save, const struct res
 		return STREAM_SAVE_MALFORMED;
 	if (save->run != (info.runs > 0 ? info.run[info.runs - 1].number : 0))
 		return start_again(save);
-	if (save->unsaved.first >= save->unsaved.end)
-		return backup_write_section_end(save->section->writer) == OK ? STREAM_SAVE_DONE : STREAM_SAVE_MALFORMED;
+	if (save->unsaved.first >= save->unsaved.end) {
+		save->section->offset = 0;
+		return save->was_overtaken && save->section->store.settings.keep.deletes_finished ? STREAM_SAVE_LOSSES
+												  : end_section(save);
+	}
 	if (info.first <= save->unsaved.first || info.first >= save->unsaved.end || prefers_new_checkpoints(save))
 		return start_again(save);
 	save->unsaved.first = info.first;
+	save->was_overtaken = true;
 	return STREAM_SAVE_RECORDS;
 }
 
 struct stream_query backup_stream_ask(const struct stream_save *save)
 {
 	ASSERT(save->phase < STREAM_SAVE_DONE);
-	if (save->phase == STREAM_SAVE_ITEMS)
+	if (save->phase == STREAM_SAVE_ITEMS || save->phase == STREAM_SAVE_LOSSES)
 		return (struct stream_query){STREAM_QUERY_ITEMS, .number = save->section->offset};
 	if (save->phase == STREAM_SAVE_RECORDS)
 		return (struct stream_query){STREAM_QUERY_RECORDS, STREAM_QUERY_AS_STORED, save->unsaved.first};
@@ -187,6 +220,8 @@ bool backup_stream_answer(struct stream_save *save, uint64_t wall, const struct 
 		save->phase = on_items(save, wall, reply);
 	else if (save->phase == STREAM_SAVE_RECORDS)
 		save->phase = on_records(save, reply);
+	else if (save->phase == STREAM_SAVE_LOSSES)
+		save->phase = on_losses(save, reply);
 	else
 		save->phase = on_info(save, reply);
 	return true;
@@ -203,23 +238,30 @@ static struct bytes take_batches(struct bytes *rest)
 	return part;
 }
 
-/* Removes as many items from *rest as fit in a command. */
-static struct bytes take_items(struct bytes *rest)
-{
-	struct bytes start = *rest, after = *rest, item;
-
-	while (sequence_next(&after, &item) && start.size - after.size <= STREAM_RESTORE_MAX)
-		*rest = after;
-	ASSERT(rest->size < start.size);
-	return bytes_of(start.data, start.size - rest->size);
-}
-
 static void set_command(struct stream_restore *restore, struct stream_command command)
 {
 	command.id = restore->backup;
 	restore->kind = command.kind;
 	buffer_clear(&restore->command);
 	stream_command_encode(&command, &restore->command);
+}
+
+/* Takes as many of the unsent items as fit in a command. */
+static void set_items_command(struct stream_restore *restore)
+{
+	struct buffer items = {0}, restored = {0};
+
+	for (struct bytes rest = restore->unsent.items, item; sequence_next(&rest, &item); restore->unsent.items = rest) {
+		buffer_clear(&restored);
+		backup_groups_restore(item, restore->unsent.finished, &restored);
+		if (items.size + sequence_size(buffer_bytes(&restored)) > STREAM_RESTORE_MAX)
+			break;
+		sequence_put(&items, buffer_bytes(&restored));
+	}
+	ASSERT(items.size > 0);
+	set_command(restore, (struct stream_command){STREAM_RESTORE_ITEMS, .bytes = buffer_bytes(&items)});
+	buffer_fini(&items);
+	buffer_fini(&restored);
 }
 
 /* Replaces a command with compressed batches by its plain form. Returns false for any other command. */
@@ -315,7 +357,7 @@ enum stream_restore_step backup_stream_restore_result(struct stream_restore *res
 	if (restore->page.size > 0)
 		set_page_command(restore, take_batches(&restore->page));
 	else if (unsent->items.size > 0)
-		set_command(restore, (struct stream_command){STREAM_RESTORE_ITEMS, .bytes = take_items(&unsent->items)});
+		set_items_command(restore);
 	else
 		set_command(restore, (struct stream_command){STREAM_RESTORE_END, .offset = unsent->records.end});
 	return STREAM_RESTORE_CONTINUES;

@@ -19,6 +19,7 @@ struct saved_stream {
 	struct bytes items, pages; /* parts of the content */
 	struct range records;
 	struct backup_pager *pager; /* may be NULL */
+	struct range finished; /* see backup_groups_restore */
 };
 
 /* Checks every item and record. The caller frees *state. ERROR_MALFORMED. */
@@ -33,6 +34,7 @@ enum stream_save_phase {
 	STREAM_SAVE_ITEMS,
 	STREAM_SAVE_RECORDS,
 	STREAM_SAVE_CHECK, /* reads the first offset and the run, after a deletion and at the end */
+	STREAM_SAVE_LOSSES, /* reads the items again, if a work queue has overtaken the backup; see backup_groups.h */
 	STREAM_SAVE_DONE,
 	STREAM_SAVE_MALFORMED,
 	STREAM_SAVE_UNSTABLE, /* it had to start again too often */
@@ -45,6 +47,9 @@ struct stream_save {
 	enum stream_save_phase phase;
 	struct range unsaved;
 	uint64_t run;
+	uint64_t first; /* the oldest offset of the items that are being read */
+	size_t groups_with_losses; /* among the saved items; STREAM_SAVE_LOSSES counts down */
+	bool was_overtaken;
 };
 
 /* The next query, until STREAM_SAVE_DONE. ITEMS is a snapshot read. RECORDS can be local, at the section's version. */

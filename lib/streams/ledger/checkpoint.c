@@ -76,14 +76,18 @@ static void put_packed_run(struct buffer *out, const struct checkpoint_record *r
 		cbor_put_uint(out, detail[i]);
 }
 
-static void put_records(struct buffer *out, const struct checkpoint_records *records, uint64_t lost, bool packs)
+static void put_records(struct buffer *out, const struct group_checkpoint *checkpoint, bool packs)
 {
+	const struct checkpoint_records *records = &checkpoint->records;
+	const struct checkpoint_record counts = {.holder = checkpoint->lost,
+		.attempts = (uint32_t)u64_min(u64_less(checkpoint->rewound_from, checkpoint->cursor), UINT32_MAX)};
+	bool has_counts = counts.holder > 0 || counts.attempts > 0;
 	struct buffer runs = {0};
 
-	if (lost > 0 && packs)
-		put_packed_run(&runs, &(struct checkpoint_record){.holder = lost}, 0, 0);
-	else if (lost > 0)
-		put_run(&runs, &(struct checkpoint_record){.holder = lost}, 0);
+	if (has_counts && packs)
+		put_packed_run(&runs, &counts, 0, 0);
+	else if (has_counts)
+		put_run(&runs, &counts, 0);
 	for (size_t first = 0, end = 1; first < records->count; first = end++) {
 		const struct checkpoint_record *record = &records->record[first];
 
@@ -178,7 +182,7 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 	cbor_put_uint(out, checkpoint->missed);
 	cbor_put_uint(out, checkpoint->epoch);
 	cbor_put_uint(out, checkpoint->members);
-	put_records(out, &checkpoint->records, checkpoint->lost, has_mode);
+	put_records(out, checkpoint, has_mode);
 	if (has_mode)
 		group_mode_put_stored(out, &checkpoint->mode, checkpoint->lessees);
 	if (format >= FORMAT_WITH_POLICY) {
@@ -208,8 +212,10 @@ static bool get_records(struct bytes runs, enum format format, struct group_chec
 		if (record.offset < end || record.offset > cursor || count > cursor - record.offset ||
 			count > CHECKPOINT_RECORDS_MAX - out->count || record.state > state_max)
 			return false;
-		if (count == 0)
+		if (count == 0) {
 			checkpoint->lost = u64_min(record.holder, INT64_MAX);
+			checkpoint->rewound_from = record.attempts > 0 ? cursor + record.attempts : 0;
+		}
 		for (end = record.offset + count; record.offset < end; record.offset++)
 			checkpoint_records_add(out, record);
 	}
@@ -303,7 +309,7 @@ struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *ch
 	uint64_t cursor = u64_max(checkpoint->cursor, first);
 	struct checkpoint_summary summary = {.offset = cursor, .backlog = next - u64_min(cursor, next)};
 
-	summary.lost = checkpoint->lost + (cursor - checkpoint->cursor);
+	summary.lost = checkpoint->lost + u64_less(first, u64_max(checkpoint->cursor, checkpoint->rewound_from));
 	for (size_t i = 0; i < checkpoint->records.count; i++) {
 		const struct checkpoint_record *record = &checkpoint->records.record[i];
 
@@ -318,6 +324,12 @@ struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *ch
 		}
 	}
 	return summary;
+}
+
+void checkpoint_finish_before(struct group_checkpoint *checkpoint, uint64_t end)
+{
+	(void)checkpoint_records_expire(&checkpoint->records, end);
+	checkpoint->cursor = u64_max(checkpoint->cursor, end);
 }
 
 void checkpoint_expire(struct group_checkpoint *checkpoint, uint64_t first)

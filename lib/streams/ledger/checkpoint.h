@@ -9,7 +9,8 @@
  * Format 3 needs version 0.8. The criteria may need a gate too; see criteria_needs.
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
- * A run with the count 0 has `lost` as its holder. Version 0.4 ignores that run, so the count needs no gate.
+ * A run with the count 0 has `lost` as its holder, and as its attempts the distance from the cursor to `rewound_from`.
+ * Version 0.4 ignores that run, and 0.8 its attempts, so neither needs a gate.
  *
  * Many scattered records can wait behind one key, so formats 2 and 3 pack each run. It has two CBOR numbers: the distance
  * from the previous run, and twice the count. If 1 is added to that, the holder, attempts, status and state follow as CBOR
@@ -55,6 +56,11 @@ struct group_checkpoint {
 	bool is_on_hold;
 	uint64_t cursor;
 	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */
+	/*
+	 * The group had finished the records before this offset, and is being rewound. Only the commit of this checkpoint makes a
+	 * work queue retain them, so those that it lacks are not lost. The next checkpoint has 0 again.
+	 */
+	uint64_t rewound_from;
 	uint64_t missed, lost;
 	uint64_t epoch;
 	uint64_t members; /* connected at that time */
@@ -86,6 +92,8 @@ MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkp
 
 /* The retained records are those from `first` up to `next`. */
 struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next);
+/* Moves the group forward to `end`, as if it had finished every record before that. */
+void checkpoint_finish_before(struct group_checkpoint *checkpoint, uint64_t end);
 /* Counts the unfinished and failed records below `first` as lost, and removes them. Call it before any other edit. */
 void checkpoint_expire(struct group_checkpoint *checkpoint, uint64_t first);
 /* Removes the failed records from `first` up to `end`, and returns their number. */

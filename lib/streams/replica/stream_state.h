@@ -64,6 +64,8 @@ void stream_state_client_runs(const struct stream_summary *summary, struct strea
 /* Returns NULL unless the item is a valid summary. */
 struct stream_summary *stream_state_decode_summary(struct bytes item);
 void stream_state_free_summary(struct stream_summary *summary); /* a decoded one; accepts NULL */
+bool stream_state_decode_group(struct bytes item, struct stream_checkpoint *out); /* false: it is no valid item of a group */
+void stream_state_encode_group(const struct stream_checkpoint *group, struct buffer *out); /* appends that item */
 /* The capabilities that the items of STREAM_RESTORE_ITEMS need. */
 uint64_t stream_state_items_needs(struct bytes items);
 

@@ -119,6 +119,12 @@ static bool has_slot_for(const struct stream_state *state, const struct id *name
 	return state->groups.count < STREAM_NAMES_MAX || id_table_get(&state->groups, name);
 }
 
+void stream_state_encode_group(const struct stream_checkpoint *group, struct buffer *out)
+{
+	*buffer_extend(out, 1) = STREAM_ITEM_GROUP;
+	stream_checkpoint_encode(group, out);
+}
+
 bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint)
 {
 	if (checkpoint->bytes.size == 0) {
@@ -128,9 +134,9 @@ bool stream_state_put_group(struct stream_state *state, const struct stream_chec
 	if (!has_slot_for(state, &checkpoint->name) ||
 		(state->group_bytes >= STREAM_CHECKPOINTS_MAX && !id_table_get(&state->groups, &checkpoint->name)))
 		return false;
-	struct buffer item = begin_item(STREAM_ITEM_GROUP);
+	struct buffer item = {0};
 
-	stream_checkpoint_encode(checkpoint, &item);
+	stream_state_encode_group(checkpoint, &item);
 	replace_group(state, &checkpoint->name, blob_from_buffer(&item));
 	return true;
 }
@@ -154,9 +160,9 @@ static enum error restore_group(struct stream_state *state, struct bytes item)
 	return OK;
 }
 
-static bool is_group(struct bytes item, struct stream_checkpoint *group)
+bool stream_state_decode_group(struct bytes item, struct stream_checkpoint *out)
 {
-	return item.size > 0 && item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), group) == OK;
+	return item.size > 0 && item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), out) == OK;
 }
 
 uint64_t stream_state_items_needs(struct bytes items)
@@ -170,7 +176,7 @@ uint64_t stream_state_items_needs(struct bytes items)
 
 		if (summary)
 			needs |= stream_retention_needs(summary->retention);
-		else if (is_group(item, &group))
+		else if (stream_state_decode_group(item, &group))
 			needs |= checkpoint_needs(group.bytes);
 		else if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
 			needs |= SKILL_V0_6;

@@ -146,8 +146,13 @@ static inline void compat_forget_pacing(ngtcp2_conn *conn, ngtcp2_tstamp now)
 #endif
 
 /* Since 1.27, the limits against floods of frames have an error of their own. Earlier versions report an internal error. */
-#ifndef NGTCP2_ERR_EXCESSIVE_LOAD
-#define NGTCP2_ERR_EXCESSIVE_LOAD NGTCP2_ERR_INTERNAL
+static inline bool compat_is_overload(int failure)
+{
+#ifdef NGTCP2_ERR_EXCESSIVE_LOAD
+	if (failure == NGTCP2_ERR_EXCESSIVE_LOAD)
+		return true;
 #endif
+	return failure == NGTCP2_ERR_INTERNAL;
+}
 
 #endif

@@ -145,7 +145,7 @@ void quic_connection_fail(struct quic_connection *connection, int failure)
 	} else {
 		ngtcp2_ccerr_set_liberr(error, failure, NULL, 0);
 	}
-	if (failure == NGTCP2_ERR_INTERNAL || failure == NGTCP2_ERR_EXCESSIVE_LOAD) {
+	if (compat_is_overload(failure)) {
 		error->error_code = NGTCP2_INTERNAL_ERROR;   /* some versions would send PROTOCOL_VIOLATION */
 		blame_path(connection, &why);
 	}

@@ -172,7 +172,7 @@ static void too_many_gaps_replace_the_connection_and_pause_the_growth(void **sta
 	const struct note *lost = open_grown(scene), *sent = &scene->sender->note[0];
 
 	UNTIL(&scene->pair, sent->linked);
-	quic_connection_fail(stream_of(scene->receiver, lost->id)->connection, NGTCP2_ERR_EXCESSIVE_LOAD);
+	quic_connection_fail(stream_of(scene->receiver, lost->id)->connection, NGTCP2_ERR_INTERNAL);
 	UNTIL(&scene->pair, lost->unlinked && sent->unlinked);
 	assert_int_equal(lost->reason, ERROR_STALE);
 	assert_int_equal(sent->reason, ERROR_STALE);

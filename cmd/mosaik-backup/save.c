@@ -86,7 +86,7 @@ static int check_histories(struct saver *saver, struct remote *remote, const str
 	return EXIT_YES;
 }
 
-/* Returns the exit status. A replica of 0.7 does not know the query, so the store is saved without settings. */
+/* Returns the exit status. */
 static int read_settings(const struct saver *saver, struct remote *remote, struct backup_store *store)
 {
 	struct buffer query = {0};
@@ -98,8 +98,6 @@ static int read_settings(const struct saver *saver, struct remote *remote, struc
 	enum error error = ask(saver, remote, &request, &answer);
 
 	buffer_fini(&query);
-	if ((error == OK || error == ERROR_MALFORMED) && !remote_member_has(remote, SKILL_V0_8))
-		return EXIT_YES;
 	if (error != OK)
 		return remote_outcome(remote, error);
 	if (store_info_decode(answer.bytes, &info) != OK ||

@@ -5,7 +5,6 @@
 #include "cmd/shared/client/remote_settings.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/setting_text.h"
-#include "core/wire/skill.h"
 
 #define STALL_MAX 30000 /* msec for the requests to one store, without -W */
 
@@ -13,7 +12,7 @@
 struct settings_link {
 	struct store_link link;
 	struct remote *remote; /* NULL: it has failed */
-	struct store_info info; /* zero from a replica of 0.7 */
+	struct store_info info;
 };
 
 static int open_link(const struct backup_settings *settings, const struct backup_target *target, enum access_verb permission,
@@ -28,7 +27,7 @@ static int open_link(const struct backup_settings *settings, const struct backup
 		return status;
 	if (!common->has_timeout && !common->has_wait)
 		remote_deadline(out->remote, remote_now(out->remote) + STALL_MAX);
-	return remote_member_has(out->remote, SKILL_V0_8) ? remote_settings_read(out->remote, &out->info) : EXIT_YES;
+	return remote_settings_read(out->remote, &out->info);
 }
 
 static int close_link(struct settings_link *link, int status)
@@ -51,7 +50,7 @@ int saved_settings_lift(const struct backup_settings *settings, const struct bac
 		return EXIT_YES;
 	int status = open_link(settings, target, ACCESS_SERVE, &link);
 
-	if (status == EXIT_YES && link.info.is_editable)
+	if (status == EXIT_YES)
 		status = remote_settings_edit(link.remote, &edit);
 	return close_link(&link, status);
 }
@@ -68,16 +67,10 @@ int saved_settings_apply(const struct backup_settings *settings, const struct ba
 		return EXIT_YES;
 	int status = open_link(settings, target, ACCESS_SERVE, &link);
 
-	if (status == EXIT_YES) {
-		const struct store_settings founded = backup_settings_founding(saved);
-
-		edit = backup_settings_missing(saved, link.info.is_editable ? &link.info.settings : &founded);
-	}
-	if (status == EXIT_YES && edit.named != 0 && link.info.is_editable)
+	if (status == EXIT_YES)
+		edit = backup_settings_missing(saved, &link.info.settings);
+	if (status == EXIT_YES && edit.named != 0)
 		status = remote_settings_edit(link.remote, &edit);
-	else if (status == EXIT_YES && edit.named != 0)
-		warn("%s '%s' cannot get all its saved settings until the upgrade has ended; run %s then", kind, target->name,
-			edit_command(target, &edit, advice));
 	status = close_link(&link, status);
 	if (status != EXIT_YES)
 		report("not-edited", NULL, "%s '%s' may lack its saved settings; run %s", kind, target->name,

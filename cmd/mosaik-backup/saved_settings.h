@@ -9,7 +9,6 @@
 
 #include "cmd/mosaik-backup/stores.h"
 
-/* It does nothing until the upgrade from 0.7 has ended. */
 int saved_settings_lift(const struct backup_settings *settings, const struct backup_store *saved,
 	const struct backup_target *target);
 /* If it fails, it names the `edit` command that completes it. */

@@ -7,7 +7,6 @@
 #include "cmd/shared/options/retention_text.h"
 #include "cmd/shared/options/exit.h"
 #include "core/base/minmax.h"
-#include "core/wire/level.h"
 #include "core/wire/advice.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
@@ -144,16 +143,8 @@ static int status_before_upload(struct remote *remote, enum error reason)
 	return status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE ? EXIT_TEMPORARY : status;
 }
 
-static int report_closed(void)
-{
-	report("older-member", NULL,
-		"a replica of 0.7 has not ended an earlier upgrade; upgrade its host, or run 'mosaik node end-upgrade' of 0.7");
-	return EXIT_PROTOCOL;
-}
-
-/* A member whose gate is closed would store the records uncompressed, or refuse the marks and filters that follow them. */
-static int inspect_target(const struct common *common, struct remote *remote, struct restore_plan *plan,
-	struct stream_info *info)
+/* A member whose gate is closed would refuse some items after it has stored the records. */
+static int inspect_target(const struct common *common, struct remote *remote, struct stream_info *info)
 {
 	struct restore_reply reply = send_query(common, remote, (struct stream_query){.kind = STREAM_QUERY_INFO}, 0);
 
@@ -161,19 +152,13 @@ static int inspect_target(const struct common *common, struct remote *remote, st
 		return status_before_upload(remote, reply.reason);
 	if (stream_info_decode(reply.result, info) != OK)
 		return remote_malformed();
-	struct store_info whole = {.is_editable = false};
+	struct store_info whole;
 	enum error error = remote_settings_query(remote, QUERY_STRONG, &whole);
 
-	if (error == OK)
-		info->retention = whole.settings.keep;
-	else if (error != ERROR_OLDER_MEMBER)
+	if (error != OK)
 		return status_before_upload(remote, error);
-	uint64_t needs = stream_state_items_needs(plan->stream.items);
-	unsigned level = level_needed(needs | SKILL_V0_6);
-
-	if ((needs & SKILL_V0_8) && !whole.is_editable)
-		return remote_outcome(remote, ERROR_OLDER_MEMBER);
-	return remote_member_has(remote, level_closed_bit(level)) ? report_closed() : EXIT_YES;
+	info->retention = whole.settings.keep;
+	return whole.is_editable ? EXIT_YES : remote_outcome(remote, ERROR_OLDER_MEMBER);
 }
 
 static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
@@ -223,7 +208,7 @@ int streams_plan(const struct backup_settings *settings, const struct backup_sto
 		return status;
 	msec wall = wall_of(remote);
 
-	status = remote_free(remote, inspect_target(&settings->common, remote, plan, &info));
+	status = remote_free(remote, inspect_target(&settings->common, remote, &info));
 	if (status != EXIT_YES)
 		return status;
 	plan->forecast = backup_stream_forecast(&plan->stream, info.retention, wall);

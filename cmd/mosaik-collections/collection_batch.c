@@ -10,7 +10,6 @@
 #include "cmd/shared/values/collection_input.h"
 #include "cmd/shared/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "core/wire/skill.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/sequence.h"
 
@@ -208,8 +207,6 @@ int collection_retry_run(const struct collection_invocation *invocation)
 		usage_error("retry takes STORE, and one of KEY..., - and --all");
 	batch.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
-	if (selection->now && !remote_has_capabilities(batch.remote, SKILL_V0_8))
-		return remote_free(batch.remote, remote_outcome(batch.remote, ERROR_OLDER_MEMBER));
 	status = has_input ? read_input(&batch) : read_operands(&batch, invocation);
 	if (status == EXIT_YES)
 		status = retry_jobs(&batch);

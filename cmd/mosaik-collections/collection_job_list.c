@@ -8,7 +8,6 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/verbs/job_text.h"
 #include "cmd/shared/values/values.h"
-#include "core/wire/skill.h"
 
 struct job_list {
 	struct collection_shape shape;
@@ -87,8 +86,7 @@ int collection_held_run(const struct collection_invocation *invocation)
 	if (settings->descending)
 		usage_error("--desc lists only ready jobs; pipe this list into sort -rn");
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
-	pages_select_jobs(&list.pages, selection_of(selection), list.counts ? PAGES_ONLY_COUNT : shown,
-		remote_has_capabilities(remote, SKILL_V0_8));
+	pages_select_jobs(&list.pages, selection_of(selection), list.counts ? PAGES_ONLY_COUNT : shown);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
 	if (list.counts && status == EXIT_NO)

@@ -158,7 +158,7 @@ static int run_call(struct remote *remote, const struct collection_settings *set
 			report_too_large(call);
 			last = EXIT_DATA;
 		} else if ((error = remote_ask(remote, &request, &answer)) != OK) {
-			last = error == ERROR_OLDER_MEMBER && verb_fall_back(call) ? EXIT_YES : remote_outcome(remote, error);
+			last = remote_outcome(remote, error);
 			if (error == ERROR_NO_CAPACITY && verb_proposes(call))
 				limit_advice_print_quota(remote, text.size);
 		} else {
@@ -268,11 +268,8 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	remote = find_store(invocation, &call, &shape);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);
-	call.batches = verb_can_batch(&call) && remote_has_capabilities(remote, SKILL_V0_8);
-	if (remote_has_capabilities(remote, verb_capabilities(&call)) || verb_fall_back(&call))
-		status = run_call(remote, settings, &call, &output);
-	else
-		status = remote_outcome(remote, ERROR_OLDER_MEMBER);
+	call.batches = verb_can_batch(&call);
+	status = run_call(remote, settings, &call, &output);
 	if (output.size > 0)
 		printed = collection_print(&output);
 	if (printed != EXIT_YES && status == EXIT_YES && verb->writes && !settings->print_version)

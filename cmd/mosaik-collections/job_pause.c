@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "cmd/mosaik-collections/subcommands.h"
-#include "core/wire/skill.h"
 #include "stores/collections/pqueue_control.h"
 
 /* *out borrows from the remote, and *version is that of the answer. */
@@ -60,8 +59,7 @@ int collection_pause_run(const struct collection_invocation *invocation)
 		common.timeout = msec_after(common.wait, COLLECTION_TIMEOUT); /* for a request still in flight */
 	struct remote *remote = collection_find(invocation,
 		(struct remote_wanted){.common = &common, .permission = ACCESS_WRITE, .waiting = WAITS_FOR_FAILOVER}, &shape);
-	int status = remote_has_capabilities(remote, SKILL_V0_8) ? ask(remote, REQUEST_PROPOSE, &result, &version)
-								 : remote_outcome(remote, ERROR_OLDER_MEMBER);
+	int status = ask(remote, REQUEST_PROPOSE, &result, &version);
 
 	if (status == EXIT_YES)
 		status = await_rest(remote, invocation->store, msec_after(remote_started(remote), common.wait));

@@ -225,8 +225,6 @@ int serve_lines_begin(struct serve_lines *lines, struct group *group, msec now)
 			lines->next = NULL;
 			list_append(&lines->lines, &line->place);
 			lines->count++;
-			if ((verb_capabilities(&line->call) & ~group_capabilities(group)) != 0)
-				(void)verb_fall_back(&line->call);
 			put_next(lines, line, group, now);
 			settle(lines);
 			continue;

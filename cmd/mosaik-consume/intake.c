@@ -363,23 +363,12 @@ static void warn_lost(const struct consume *consume, const struct streams_fact *
 	}
 }
 
-static bool needs_0_8(const struct consume_settings *settings)
-{
-	return settings->backoff != NULL || settings->style.reject_on != NULL || settings->style.batch.size > 0;
-}
-
 static void on_lost(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	bool was_active = readings_lose(&consume->readings, fact->link);
 
 	if (is_denied(consume, fact)) {
 		consume_finish(consume, EXIT_REFUSED);
-		return;
-	}
-	if (fact->reason == ERROR_OLDER_RELEASE && needs_0_8(&consume->settings)) {
-		report("older-release", NULL, "producer %s does not support --backoff, --reject-on or --batch: upgrade it",
-			peer);
-		consume_finish(consume, EXIT_PROTOCOL);
 		return;
 	}
 	/* Not lost: a producer that never answered (it may be a stale catalog entry), and one that refused us. */

@@ -18,7 +18,7 @@ static struct word {
 	{ERROR_STREAM_NOT_FOUND, "no longer has this stream"},
 	{ERROR_NO_CAPACITY, "has no capacity for another consumer"},
 	{ERROR_TOO_SLOW, "disconnected this consumer as too slow or unreachable; records may be missed until it reconnects"},
-	{ERROR_OLDER_RELEASE, "runs version 0.6 or earlier, and must be upgraded"},
+	{ERROR_OLDER_RELEASE, "runs version 0.7 or earlier, and must be upgraded"},
 	{ERROR_NO_PERMISSION, "says that this host lacks the permission"},
 	{ERROR_PEER_REVOKED, "is refused, because its host certificate is revoked"},
 	{ERROR_PEER_UNCERTIFIED, "is refused, because it has no host certificate"},

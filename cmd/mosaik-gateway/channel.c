@@ -4,7 +4,6 @@
 #include "cmd/mosaik-gateway/channel.h"
 
 #include "core/base/memory.h"
-#include "core/wire/level.h"
 #include "cmd/shared/verbs/shape_text.h"
 #include "cmd/shared/locks/lock_service.h"
 #include "cmd/mosaik-gateway/channel_error.h"
@@ -59,13 +58,6 @@ bool channel_has_capabilities(struct channel *channel, uint64_t skills)
 		return false;
 	group_client_require(&channel->client, skills);
 	return true;
-}
-
-bool channel_awaits_upgrade(const struct channel *channel)
-{
-	uint64_t skills = catalog_skills(catalog_client_catalog(channel->pool->catalog), &channel->client.member);
-
-	return (skills & level_closed_bit(level_latest())) != 0;
 }
 
 static bool is_shared(const struct channel *channel)

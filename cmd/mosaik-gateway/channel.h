@@ -80,7 +80,6 @@ void channel_leave(struct channel_user *user); /* abandons its call; does nothin
 bool channel_has_leader(const struct channel *channel); /* a member is connected, and has not reported that it lacks one */
 /* Like remote_has_capabilities, and notices an upgrade of the members. */
 bool channel_has_capabilities(struct channel *channel, uint64_t skills);
-bool channel_awaits_upgrade(const struct channel *channel); /* its member has a store whose upgrade has not ended */
 void channel_retire(struct channel *channel);
 void channel_touch(struct channel *channel); /* after direct use of its client */
 

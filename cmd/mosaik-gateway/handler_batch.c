@@ -5,7 +5,6 @@
 
 #include "cmd/shared/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "core/wire/skill.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/sequence.h"
 
@@ -51,10 +50,6 @@ static void start(struct task *task)
 	const struct api_request *request = &task->request;
 	enum pages_list list = request->verb ? PAGES_READY : is_now(task) ? PAGES_TAKEN : PAGES_FAILED;
 
-	if (is_now(task) && !channel_has_capabilities(task->user.channel, SKILL_V0_8)) {
-		task_fail(task, ERROR_OLDER_MEMBER);
-		return;
-	}
 	if (request->verb ? !api_operands_prefix(request, task_shape(task), &batch->prefix, &task->error)
 			  : !api_operands_keys(request, task_shape(task), &batch->keys, &task->error)) {
 		task_finish(task);

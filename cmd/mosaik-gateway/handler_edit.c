@@ -5,7 +5,7 @@
 
 struct edit_task {
 	enum { EDIT_READS, EDIT_PROPOSES } phase;
-	struct store_info info; /* zero from a replica of 0.7 */
+	struct store_info info;
 	struct pool_call call; /* of handler_placement.c; without a verb, the registry has no part */
 };
 
@@ -18,9 +18,10 @@ static void step(struct task *task)
 {
 	struct edit_task *self = task->state;
 
-	if (self->phase == EDIT_READS && handler_info_query(task))
+	if (self->phase == EDIT_READS) {
+		handler_info_query(task);
 		return;
-	self->phase = EDIT_PROPOSES;
+	}
 	enum error error = settings_edit_prepare(&self->info, &task->request.settings.given, &task->command);
 
 	if (error == OK && may_delete_backlog(&self->info, &task->request.settings.given)) {
@@ -29,11 +30,9 @@ static void step(struct task *task)
 		task_finish(task);
 	} else if (error == OK) {
 		task_propose(task);
-	} else if (error == ERROR_NOT_ALLOWED) {
+	} else {
 		api_fail(&task->error, 409, "served", "only a placed store has 'replicas' and 'on'");
 		task_finish(task);
-	} else {
-		task_fail(task, error);
 	}
 }
 
@@ -41,7 +40,7 @@ static void on_result(struct task *task, struct bytes result)
 {
 	const struct edit_task *self = task->state;
 	struct pool_call call = self->call;
-	enum error error = settings_edit_judge(&self->info, result, &call.progress.request.edit_index);
+	enum error error = settings_edit_judge(result, &call.progress.request.edit_index);
 
 	if (error == ERROR_BUSY) {
 		api_fail(&task->error, 503, "busy", "the store does not accept these settings now");

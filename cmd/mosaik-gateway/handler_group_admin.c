@@ -108,13 +108,12 @@ static void finish(struct task *task, const struct consumer_admin *admin)
 static void step(struct task *task)
 {
 	struct consumer_admin *admin = &((struct admin_task *)task->state)->admin;
-	bool has_requests = channel_has_capabilities(task->user.channel, SKILL_V0_8);
 	struct client_request request;
 	enum admin_step next;
 
 	if (!task->request.writes && !http_has_room(task->exchange) && !task_next_page(task))
 		return;
-	while ((next = consumer_admin_next(admin, task_now(task), has_requests, &task->command, &request)) == ADMIN_LISTS) {
+	while ((next = consumer_admin_next(admin, task_now(task), &task->command, &request)) == ADMIN_LISTS) {
 		put_rows(task, admin);
 		if (task->output.size > 0 && !task_next_page(task))
 			return;

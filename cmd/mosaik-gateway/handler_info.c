@@ -38,20 +38,14 @@ static void finish(struct task *task)
 	task_finish(task);
 }
 
-/* A stream with a replica of 0.7 still returns its offsets. */
 static void step(struct task *task)
 {
 	const struct info_task *self = task->state;
 
-	if (self->phase == INFO_VOTERS) {
+	if (self->phase == INFO_VOTERS)
 		task_call(task, (struct client_request){.kind = REQUEST_HEALTH});
-	} else if (handler_info_query(task)) {
-		return;
-	} else if (task->request.kind == API_STREAM) {
-		finish(task);
-	} else {
-		task_fail(task, ERROR_OLDER_MEMBER);
-	}
+	else
+		handler_info_query(task);
 }
 
 static enum error read_voters(struct bytes answer, struct store_settings *settings)
@@ -88,13 +82,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 const struct task_handler handler_info = {
 	.size = sizeof(struct info_task), .step = step, .on_answer = on_answer, .takes_failures = true};
 
-bool handler_info_query(struct task *task)
+void handler_info_query(struct task *task)
 {
-	if (!channel_has_capabilities(task->user.channel, SKILL_V0_8))
-		return false;
 	settings_query_encode(&task->command);
 	task_query(task, SNAPSHOT_NONE);
-	return true;
 }
 
 void handler_info_continue(struct task *task, const struct stream_info *stream)
@@ -103,6 +94,5 @@ void handler_info_continue(struct task *task, const struct stream_info *stream)
 
 	task_hand_over(task, &handler_info);
 	*(struct info_task *)task->state = (struct info_task){
-		.offset = {[FIRST] = stream->first, [NEXT] = stream->next, [RUN] = run->number, [RUN_FIRST] = run->first},
-		.info.settings = {SETTING_BIT(SETTING_KEEP), .keep = stream->retention}};
+		.offset = {[FIRST] = stream->first, [NEXT] = stream->next, [RUN] = run->number, [RUN_FIRST] = run->first}};
 }

@@ -1,10 +1,9 @@
 /*
  * handler_job_leases.c - `renew`, `ack`, `fail` and `release` for several jobs, or with a detailed failure. Each is one
- * pqueue_settle, which 0.7 lacks; handler_job.c has the other requests.
+ * pqueue_settle; handler_job.c has the other requests.
  */
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/shared/formats/json_put.h"
-#include "core/wire/skill.h"
 #include "core/work/batch_rule.h"
 #include "stores/collections/pqueue_control.h"
 
@@ -20,8 +19,6 @@ static void start(struct task *task)
 	api_leases_fini(task->state);
 	if (!api_leases_read(&task->request, task->state, &task->error))
 		task_finish(task);
-	else if (!channel_has_capabilities(task->user.channel, SKILL_V0_8))
-		task_fail(task, ERROR_OLDER_MEMBER);
 }
 
 static void step(struct task *task)

@@ -3,7 +3,6 @@
  */
 #include "cmd/shared/verbs/job_text.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "core/wire/skill.h"
 
 static bool counts(const struct task *task)
 {
@@ -38,8 +37,7 @@ static void start(struct task *task)
 	struct collection_pages *pages = pages_of(task);
 
 	*pages = (struct collection_pages){.shape = task_shape(task), .entry = on_job, .self = task};
-	pages_select_jobs(pages, selection_of(task->request.member), counts(task) ? PAGES_ONLY_COUNT : PAGES_WITH_ERRORS,
-		channel_has_capabilities(task->user.channel, SKILL_V0_8));
+	pages_select_jobs(pages, selection_of(task->request.member), counts(task) ? PAGES_ONLY_COUNT : PAGES_WITH_ERRORS);
 	task->shows_version = true;
 }
 

@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "cmd/mosaik-gateway/handlers.h"
-#include "core/wire/skill.h"
 #include "stores/collections/pqueue_control.h"
 
 static void step(struct task *task)
@@ -15,11 +14,9 @@ static void step(struct task *task)
 	} else if (is_committed) {
 		pqueue_get_pause(&task->command);
 		task_query(task, SNAPSHOT_NONE);
-	} else if (channel_has_capabilities(task->user.channel, SKILL_V0_8)) {
+	} else {
 		pqueue_pause(&task->command);
 		task_propose(task);
-	} else {
-		task_fail(task, ERROR_OLDER_MEMBER);
 	}
 }
 

@@ -17,7 +17,7 @@ struct store_task {
 	struct pool_record record;
 };
 
-/* info: NULL for a replica of 0.7. */
+/* info: NULL unless pool_call_needs_settings. */
 static void compare(struct task *task, const struct store_info *info)
 {
 	const struct store_task *self = task->state;
@@ -39,7 +39,9 @@ static void step_at_store(struct task *task)
 
 	if (self->phase != STORE_COMPARES)
 		task_call(task, (struct client_request){.kind = REQUEST_HEALTH});
-	else if (!pool_call_needs_settings(&self->call) || !handler_info_query(task))
+	else if (pool_call_needs_settings(&self->call))
+		handler_info_query(task);
+	else
 		compare(task, NULL);
 }
 
@@ -134,10 +136,6 @@ static void step(struct task *task)
 {
 	const struct pool_call *call = task->state;
 
-	if (pool_request_has_fields(&call->progress.request) && !channel_has_capabilities(task->user.channel, SKILL_V0_8)) {
-		task_fail(task, ERROR_OLDER_MEMBER);
-		return;
-	}
 	task_extend(task);
 	pool_request_encode(&call->progress.request, &task->command);
 	task_call(task,

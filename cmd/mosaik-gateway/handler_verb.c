@@ -33,40 +33,17 @@ static void start(struct task *task)
 {
 	struct verb_task *state = task->state;
 	struct verb_call *call = &state->operands.call;
-	struct channel *channel = task->user.channel;
 
 	task->shows_version = true;
-	if (!api_operands_read(&task->request, task_shape(task), &state->operands, &task->error)) {
+	if (api_operands_read(&task->request, task_shape(task), &state->operands, &task->error))
+		call->batches = verb_can_batch(call);
+	else
 		task_finish(task);
-		return;
-	}
-	/* A refused command would end the session that all writers of this store share. */
-	if (verb_is_increment(call->verb) && channel_awaits_upgrade(channel))
-		(void)verb_fall_back(call);
-	call->batches = verb_can_batch(call) && channel_has_capabilities(channel, SKILL_V0_8);
-	if (!channel_has_capabilities(channel, verb_capabilities(call)) && !verb_fall_back(call))
-		task_fail(task, ERROR_OLDER_MEMBER);
-	else if (verb_can_batch(call) && !call->batches && !task->reads_snapshot)
-		restart_with_snapshot(task);
 }
 
 static bool continues_snapshot(const struct task *task)
 {
 	return task->reads_snapshot && ((const struct verb_task *)task->state)->has_answer;
-}
-
-/* With the requests of 0.7, increments of one key take turns, because all but one of their swaps would fail in each round. */
-static bool await_turn(struct task *task, const struct verb_call *call)
-{
-	if (!task_take_turn(task, bytes_of(call->operand[0], call->operand_size[0])))
-		return false; /* the tasks ahead are not younger, so their deadlines limit the wait */
-	if (!verb_proposes(call) && task_now(task) >= task->received_at + task->runner->timeout) {
-		api_fail(&task->error, 503, "busy", "other updates of this key have used up the gateway's timeout (-W)");
-		task_finish(task);
-		return false;
-	}
-	task_extend(task); /* a request just before the deadline would time out, and a swap have an unknown outcome */
-	return true;
 }
 
 static void step(struct task *task)
@@ -76,8 +53,6 @@ static void step(struct task *task)
 	bool is_too_large = !verb_is_list(call->verb) && task->output.size > OUTPUT_MAX;
 
 	if (call->pages.resumes && !task_next_page(task))
-		return;
-	if (call->increment_step != INCREMENT_NONE && !await_turn(task, call))
 		return;
 	if (!is_too_large && !verb_next(call, &task->command)) {
 		if (call->problem[0] != '\0')
@@ -151,11 +126,6 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	struct result result;
 	int status;
 
-	if (answer->reason != OK) {
-		if (answer->reason != ERROR_OLDER_MEMBER || !verb_fall_back(call))
-			task_fail(task, answer->reason);
-		return;
-	}
 	if (result_decode(answer->bytes, &result) != OK) {
 		task_fail(task, ERROR_MALFORMED);
 		return;
@@ -209,5 +179,4 @@ const struct task_handler handler_verb = {.size = sizeof(struct verb_task),
 	.start = start,
 	.step = step,
 	.on_answer = on_answer,
-	.takes_failures = true,
 	.fini = fini};

@@ -20,7 +20,7 @@ extern const struct task_handler handler_verb, handler_txn, handler_watch, handl
 /* Appends the members of a lease whose ttl runs from this time. */
 void handler_group_put_lease(struct task *task, const struct stream_lease *lease, msec began_at);
 void handler_mark_query(struct task *task); /* sends STREAM_QUERY_MARKS for the member `as`, or finishes the task */
-bool handler_info_query(struct task *task); /* sends the query of settings_wire.h; false: a member of 0.7 would not know it */
+void handler_info_query(struct task *task); /* sends the query of settings_wire.h */
 void handler_info_continue(struct task *task,
 	const struct stream_info *stream); /* hands a stream's `info` over; it has a run */
 

@@ -16,7 +16,6 @@
 #include "cmd/shared/options/setting_options.h"
 #include "streams/replica/stream_state.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
 
 #define START_POLL 20 /* msec between requests to a stream that is starting */
 
@@ -125,14 +124,11 @@ int verbs_close(struct stream_client *client, struct listing *listing)
 	return remote_free(client->remote, client->status);
 }
 
-/* A replica of 0.7 reports only the retention. */
 static bool read_settings(struct stream_client *client, struct store_settings *out)
 {
-	struct store_info info = {.settings = {SETTING_BIT(SETTING_KEEP), .keep = client->info.retention}};
+	struct store_info info = {0};
 
-	if (remote_member_has(client->remote, SKILL_V0_8))
-		client->status = store_edit_read(client->remote,
-			client->invocation->settings->local ? QUERY_LOCAL : QUERY_STRONG, &info);
+	client->status = store_edit_read(client->remote, client->invocation->settings->local ? QUERY_LOCAL : QUERY_STRONG, &info);
 	*out = info.settings;
 	return client->status == EXIT_YES;
 }

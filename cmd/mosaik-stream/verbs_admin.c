@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "core/wire/advice.h"
-#include "core/wire/skill.h"
 #include "io/keys/key.h"
 #include "io/os/host.h"
 
@@ -112,8 +111,7 @@ bool verbs_admin_next(struct stream_client *client)
 		struct client_request request;
 		struct client_fact answer;
 		struct buffer bytes = {0};
-		enum admin_step step = consumer_admin_next(admin, remote_now(remote),
-			remote_has_capabilities(remote, SKILL_V0_8), &bytes, &request);
+		enum admin_step step = consumer_admin_next(admin, remote_now(remote), &bytes, &request);
 
 		if (step == ADMIN_LISTS)
 			return true;

@@ -1,5 +1,5 @@
 /*
- * node_obsolete.h - refuses nodes of version 0.6 or earlier.
+ * node_obsolete.h - refuses nodes of version 0.7 or earlier.
  *
  * Such a node, or one that it knows, may have a history of one of our groups. So no group bootstraps here until the refusals
  * have ended. Entries of these nodes that arrive by gossip stay in the catalog, which makes the groups dial them.

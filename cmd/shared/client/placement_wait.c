@@ -4,7 +4,6 @@
 #include "client/group/settings_edit.h"
 #include "cmd/shared/client/placement_text.h"
 #include "cmd/shared/client/remote_settings.h"
-#include "core/wire/skill.h"
 #include "stores/pool/pool_lookup.h"
 
 #define WRITABLE_POLL 25 /* msec */
@@ -32,14 +31,13 @@ static int await_writable(struct remote *remote, const struct pool_record *recor
 
 static int compare_settings(struct remote *remote, const struct pool_progress *progress, const struct pool_record *record)
 {
-	const bool has_info = remote_member_has(remote, SKILL_V0_8);
 	struct placement_error error;
 	struct store_info info;
-	int status = has_info ? remote_settings_read(remote, &info) : EXIT_YES;
+	int status = remote_settings_read(remote, &info);
 
 	if (status != EXIT_YES)
 		return status;
-	const struct store_settings present = pool_call_present(record, has_info ? &info : NULL);
+	const struct store_settings present = pool_call_present(record, &info);
 
 	if (placement_compare(progress, &present, &error))
 		return EXIT_YES;

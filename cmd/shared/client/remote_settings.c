@@ -4,15 +4,12 @@
 #include "client/group/settings_edit.h"
 #include "cmd/shared/client/remote_internal.h"
 #include "cmd/shared/options/setting_text.h"
-#include "core/wire/skill.h"
 
 enum error remote_settings_query(struct remote *remote, enum query_level level, struct store_info *out)
 {
 	struct buffer query = {0};
 	struct client_fact answer;
 
-	if (!remote_member_has(remote, SKILL_V0_8))
-		return ERROR_OLDER_MEMBER;
 	settings_query_encode(&query);
 	const struct client_request request = {.kind = REQUEST_QUERY, .level = level, .bytes = buffer_bytes(&query)};
 	enum error error = remote_ask(remote, &request, &answer);
@@ -39,7 +36,7 @@ int remote_settings_edit(struct remote *remote, const struct store_settings *edi
 	struct buffer command = {0};
 	struct client_fact answer;
 	uint64_t index;
-	int status = remote_member_has(remote, SKILL_V0_8) ? remote_settings_read(remote, &info) : EXIT_YES;
+	int status = remote_settings_read(remote, &info);
 
 	if (status != EXIT_YES)
 		return status;
@@ -55,7 +52,7 @@ int remote_settings_edit(struct remote *remote, const struct store_settings *edi
 	buffer_fini(&command);
 	if (error != OK)
 		return remote_outcome(remote, error);
-	error = settings_edit_judge(&info, answer.bytes, &index);
+	error = settings_edit_judge(answer.bytes, &index);
 	if (error != ERROR_BUSY)
 		return error == OK ? EXIT_YES : remote_malformed();
 	report("busy", NULL, "the store does not accept these settings now; nothing was changed");

@@ -25,7 +25,6 @@
 #include "cmd/shared/session/session_stats.h"
 #include "cmd/shared/options/shared_key.h"
 #include "consensus/member/group_role.h"
-#include "consensus/raft/incarnation.h"
 #include "stores/locks/lock_list.h"
 #include "stores/locks/lock_state.h"
 #include "mesh/discovery/pool_note.h"
@@ -136,7 +135,7 @@ static void prepare(struct participant *participant, msec now, struct async_open
 		.adoption = wanted->adoption, .own_settings = wanted->settings,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
 		.always_merges = wanted->is_lock_group,
-		.durable = wanted->data != NULL, .incarnation = incarnation_tagged(participant_random()),
+		.durable = wanted->data != NULL, .incarnation = participant_random(),
 		.seed = participant_random()};
 
 	options.terms = participant_terms(participant->session->common, wanted);

@@ -13,18 +13,18 @@
 #include "stores/collections/set_wire.h"
 #include "stores/collections/vec_wire.h"
 
-void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted, bool has_v0_8)
+void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted)
 {
 	pages->selection = selection;
 	pages->list = pages->last_list = selection == PQUEUE_FAILED_JOBS ? PAGES_FAILED : PAGES_TAKEN;
-	if (has_v0_8 && wanted == PAGES_ONLY_COUNT)
+	if (wanted == PAGES_ONLY_COUNT)
 		pages->detail = PAGES_ONLY_COUNT;
-	else if (has_v0_8 && selection == PQUEUE_DELAYED_JOBS)
+	else if (selection == PQUEUE_DELAYED_JOBS)
 		pages->detail = PAGES_WITH_DELAYS;
 	else if (selection == PQUEUE_FAILED_JOBS && wanted == PAGES_WITH_ERRORS)
-		pages->detail = has_v0_8 ? PAGES_WITH_ERRORS : PAGES_WITH_FAILURES;
+		pages->detail = PAGES_WITH_ERRORS;
 	else
-		pages->with_states = selection == PQUEUE_RUNNING_JOBS || selection == PQUEUE_DELAYED_JOBS;
+		pages->with_states = selection == PQUEUE_RUNNING_JOBS;
 }
 
 static void encode(const struct collection_pages *pages, struct buffer *query)
@@ -38,8 +38,6 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 			pqueue_list_delayed(query, pages->resumes ? &after : NULL);
 		else if (pages->detail == PAGES_WITH_ERRORS)
 			pqueue_list_errors(query, pages->resumes ? &after : NULL);
-		else if (pages->detail == PAGES_WITH_FAILURES)
-			lease_list_failures(query, pages->resumes ? &after : NULL);
 		else if (pages->resumes && after.size == 0)
 			lease_list_after_empty(query, pages->list == PAGES_FAILED);
 		else
@@ -119,7 +117,7 @@ static bool next_number(struct bytes *rest, uint64_t *out)
 static bool next_lease(struct collection_pages *pages, struct bytes *rest)
 {
 	return sequence_next(rest, &pages->host) && sequence_next(rest, &pages->tries) && type_holds(TYPE_U64, pages->tries) &&
-		(pages->detail < PAGES_WITH_FAILURES || next_number(rest, &pages->failure)) &&
+		(pages->detail < PAGES_WITH_ERRORS || next_number(rest, &pages->failure)) &&
 		(pages->detail < PAGES_WITH_ERRORS || sequence_next(rest, &pages->error)) &&
 		(pages->detail < PAGES_WITH_DELAYS || next_number(rest, &pages->ready_at));
 }

@@ -16,11 +16,10 @@
 /* The jobs of a pqueue are in three lists. Other kinds have only the first. */
 enum pages_list { PAGES_READY, PAGES_TAKEN, PAGES_FAILED };
 
-/* What is read of a job that is not ready. The last three need SKILL_V0_8. */
+/* What is read of a job that is not ready. */
 enum pages_detail {
 	PAGES_PLAIN,
-	PAGES_WITH_FAILURES,   /* failed jobs, with `failure` */
-	PAGES_WITH_ERRORS,     /* also with `error` */
+	PAGES_WITH_ERRORS,     /* failed jobs, with `failure` and `error` */
 	PAGES_WITH_DELAYS,     /* delayed jobs, also with `ready_at` */
 	PAGES_ONLY_COUNT       /* no job; `index` becomes their number */
 };
@@ -58,9 +57,9 @@ struct collection_pages {
 
 /*
  * Makes `pages` read these jobs of a pqueue, and no others. wanted: PAGES_PLAIN, PAGES_WITH_ERRORS for all details, or
- * PAGES_ONLY_COUNT. Without has_v0_8, it reads what 0.7 offers, so it may call `entry` even for a count.
+ * PAGES_ONLY_COUNT.
  */
-void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted, bool has_v0_8);
+void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted);
 /* Appends the next question. Returns false if everything was read. */
 bool pages_ask(struct collection_pages *pages, struct buffer *query);
 /* Appends the query for the current page. */

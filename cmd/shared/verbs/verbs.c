@@ -78,16 +78,9 @@ static bool compares_job(const struct verb_call *call)
 	return call->verb->other == verb_encode_push && !call->options->push.replace && !call->options->push.if_absent;
 }
 
-struct stepped_push verb_stepped_push(const struct verb_call *call)
-{
-	return (struct stepped_push){.conditions = verb_conditions(call->options), .type = call->shape->type[PART_VALUE],
-		.key = buffer_bytes(&call->part[PART_KEY]), .value = buffer_bytes(&call->part[PART_VALUE])};
-}
-
 bool verb_reads_status(const struct verb_call *call)
 {
-	return call->verb->other == verb_encode_job && call->options->form == VERB_JSON && call->options->columns.count == 0 &&
-		!call->omits_status;
+	return call->verb->other == verb_encode_job && call->options->form == VERB_JSON && call->options->columns.count == 0;
 }
 
 void verb_encode_job(const struct verb_call *call, struct buffer *out)
@@ -95,32 +88,13 @@ void verb_encode_job(const struct verb_call *call, struct buffer *out)
 	(verb_reads_status(call) ? pqueue_get_status : pqueue_get)(out, buffer_bytes(&call->part[PART_KEY]));
 }
 
-bool verb_fall_back(struct verb_call *call)
-{
-	if (verb_reads_status(call) && call->asked == 0) {
-		call->omits_status = true;
-		return true;
-	}
-	if (verb_is_increment(call->verb) && call->increment_step == INCREMENT_NONE) {
-		call->increment_step = INCREMENT_READ;
-		return true;
-	}
-	if (!compares_job(call) || call->push_step != PUSH_STEP_NONE)
-		return false;
-	call->push_step = PUSH_STEP_IF_ABSENT;
-	return true;
-}
-
 void verb_encode_push(const struct verb_call *call, struct buffer *out)
 {
 	unsigned conditions = verb_conditions(call->options) | (compares_job(call) ? PQUEUE_ABSENT_OR_EQUAL : 0u);
-	struct stepped_push stepped = verb_stepped_push(call);
 	struct buffer plain = {0};
 
 	plain_push(call, conditions != 0 ? &plain : out);
-	if (call->push_step != PUSH_STEP_NONE)
-		push_steps_encode(call->push_step, &stepped, buffer_bytes(&plain), out);
-	else if (conditions != 0)
+	if (conditions != 0)
 		pqueue_push_with(out, conditions, buffer_bytes(&plain));
 	buffer_fini(&plain);
 }
@@ -174,15 +148,6 @@ bool verb_can_batch(const struct verb_call *call)
 static bool uses_revisions(const struct verb_call *call)
 {
 	return call->options->revision.is_shown || call->options->revision.required;
-}
-
-uint64_t verb_capabilities(const struct verb_call *call)
-{
-	if (call->verb->bare == pqueue_pause || call->verb->bare == pqueue_resume || verb_reads_status(call))
-		return SKILL_V0_8;
-	if (verb_is_increment(call->verb))
-		return call->increment_step == INCREMENT_NONE ? SKILL_V0_8 : 0;
-	return compares_job(call) && call->push_step == PUSH_STEP_NONE ? SKILL_V0_8 : 0;
 }
 
 bool verb_takes(const struct verb *verb, size_t count)
@@ -411,13 +376,12 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 
 bool verb_proposes(const struct verb_call *call)
 {
-	return call->verb->writes && call->respelling != RESPELLING_READS && call->push_step != PUSH_STEP_READ &&
-		call->increment_step != INCREMENT_READ;
+	return call->verb->writes && call->respelling != RESPELLING_READS;
 }
 
 bool verb_is_midway(const struct verb_call *call)
 {
-	return call->respelling != RESPELLING_NONE || call->push_step != PUSH_STEP_NONE || call->increment_step != INCREMENT_NONE;
+	return call->respelling != RESPELLING_NONE;
 }
 
 void verb_fini(struct verb_call *call)

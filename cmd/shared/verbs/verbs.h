@@ -15,7 +15,6 @@
 #include "cmd/shared/options/subcommand.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/pqueue_wire.h"
-#include "stores/collections/push_steps.h"
 #include "stores/collections/result.h"
 
 enum verb_form {
@@ -125,9 +124,6 @@ const struct verb *verb_list(enum collection_kind kind, size_t n);
 #define VERB_OPERANDS_MAX 3
 #define VERB_NO_NEW_KEYS "add cannot generate keys of type bool; use push"
 
-/* The next request of an `incr` that uses those of 0.7. */
-enum increment_step { INCREMENT_NONE, INCREMENT_READ, INCREMENT_CREATE, INCREMENT_REPLACE };
-
 struct verb_call {
 	/* Filled in by the caller; borrowed. */
 	const struct collection_shape *shape;
@@ -150,10 +146,7 @@ struct verb_call {
 	bool ended;
 	/* After a cas has failed: it reads a value that the result left out, or repeats with the spelling of result_respells. */
 	enum { RESPELLING_NONE, RESPELLING_READS, RESPELLING_REPEATS } respelling;
-	enum push_step push_step;    /* after verb_fall_back */
-	enum increment_step increment_step;   /* likewise */
-	bool omits_status;           /* likewise: `get` of a pqueue reads only the entry */
-	enum outcome outcome;        /* of the last answer, or of a push that took several requests */
+	enum outcome outcome;        /* of the last answer */
 	uint64_t revision;           /* in the last answer; 0: none */
 	size_t asked;                /* how many requests were made; with `batches`, how many lookups were answered */
 	struct collection_pages pages;   /* of a list */
@@ -170,18 +163,11 @@ bool verb_is_list(const struct verb *verb);
 bool verb_has_option(const struct verb *verb, const char *option);
 bool verb_is_swap(const struct verb *verb);   /* cas */
 bool verb_is_increment(const struct verb *verb);
-bool verb_can_batch(const struct verb_call *call);   /* whether it reads several entries. Batches need SKILL_V0_8 */
+bool verb_can_batch(const struct verb_call *call);   /* whether it reads several entries */
 /* Returns whether the verb pushes or adds a job to a pqueue. */
 bool verb_is_push(const struct verb *verb);
 /* Returns the conditions (collections/pqueue_intake.h) of `add`. `push` and `load` may have one more. */
 unsigned verb_conditions(const struct verb_options *options);
-/* Returns the capabilities (skill.h) that every member needs for this call, beyond those of the previous release. */
-uint64_t verb_capabilities(const struct verb_call *call);
-/*
- * For a store that lacks those capabilities, or has refused the request with ERROR_OLDER_MEMBER. Returns whether the call
- * continues with requests that need fewer. If not, it must not be sent.
- */
-bool verb_fall_back(struct verb_call *call);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);
 

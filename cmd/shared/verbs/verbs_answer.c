@@ -357,15 +357,6 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 	return EXIT_NO;
 }
 
-/* Returns whether a push continues with another request. */
-static bool step_push(struct verb_call *call, struct result *result)
-{
-	struct stepped_push push = verb_stepped_push(call);
-
-	call->push_step = push_steps_next(call->push_step, &push, result);
-	return call->push_step != PUSH_STEP_NONE;
-}
-
 static int answer_one(struct verb_call *call, struct bytes answer, struct buffer *output)
 {
 	struct result result;
@@ -377,12 +368,6 @@ static int answer_one(struct verb_call *call, struct bytes answer, struct buffer
 		return answer_reread(call, answer);
 	if (result_decode(answer, &result) != OK)
 		return nonsense(call);
-	if (call->push_step != PUSH_STEP_NONE && step_push(call, &result))
-		return EXIT_YES;
-	if (call->increment_step != INCREMENT_NONE)
-		call->increment_step = verb_step_increment(call, &result);
-	if (call->increment_step != INCREMENT_NONE)
-		return EXIT_YES;
 	call->outcome = result.outcome;
 	call->revision = result.revision;
 	if (result.outcome != OUTCOME_DONE)

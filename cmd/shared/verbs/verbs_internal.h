@@ -12,9 +12,6 @@ verb_encoder verb_encode_list, verb_encode_swap, verb_encode_insert, verb_encode
 bool verb_reads_status(const struct verb_call *call);   /* whether the request is pqueue_get_status */
 /* Reads the operands of the next request or lookup. Returns false, with call->problem, if one is invalid. */
 bool verb_read_operands(struct verb_call *call);
-/* Returns the step after this result. With INCREMENT_NONE, *result is that of map_increment; it may borrow from the call. */
-enum increment_step verb_step_increment(struct verb_call *call, struct result *result);
 void verb_explain_increment(struct verb_call *call, const struct result *result); /* sets call->problem after a MISMATCH */
-struct stepped_push verb_stepped_push(const struct verb_call *call); /* borrows from the call */
 
 #endif

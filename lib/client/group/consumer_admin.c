@@ -170,20 +170,6 @@ static void on_group(struct consumer_admin *admin, struct bytes answer)
 
 /* ---- writing its checkpoint ---- */
 
-/* Until the end of the upgrade. */
-static void edit_stored(struct consumer_admin *admin)
-{
-	const struct group_operation *operation = &admin->order.operation;
-
-	if (!group_operation_edit_stored(operation, (struct range){admin->info.first, admin->info.next}, rng_next(&admin->rng),
-		    &admin->group, &admin->result))
-		fail(admin, ERROR_OLDER_MEMBER);
-	else if (operation->kind != OPERATION_REWIND && admin->result.records + admin->result.lost == 0)
-		end(admin, ADMIN_DONE);
-	else
-		admin->phase = ADMIN_AT_PUT;
-}
-
 static void encode_put(struct consumer_admin *admin, struct buffer *out)
 {
 	const struct admin_order *order = &admin->order;
@@ -297,13 +283,8 @@ static struct stream_query query_of(const struct consumer_admin *admin, msec now
 	return (struct stream_query){.kind = STREAM_QUERY_INFO};
 }
 
-enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, bool is_upgraded, struct buffer *bytes,
-	struct client_request *request)
+enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, struct buffer *bytes, struct client_request *request)
 {
-	if (admin->phase == ADMIN_AT_LEADER && !is_upgraded)
-		edit_stored(admin);
-	if (admin->phase == ADMIN_AT_PUT && !is_upgraded && admin->order.mode.retry.backoff.first > 0)
-		fail(admin, ERROR_OLDER_MEMBER); /* a replica of 0.7 would store a checkpoint that it cannot read */
 	if (admin->phase == ADMIN_AT_END)
 		return ADMIN_HAS_ENDED;
 	if (admin->phase == ADMIN_AT_LISTED) {
@@ -333,8 +314,6 @@ void consumer_admin_on_answer(struct consumer_admin *admin, msec now, const stru
 {
 	if (answer->reason == ERROR_BUSY && admin->info.intake != STREAM_IS_RESTORING)
 		admin->resume_at = now + START_POLL;
-	else if (answer->reason == ERROR_OLDER_MEMBER && admin->phase == ADMIN_AT_LEADER)
-		edit_stored(admin);
 	else if (answer->reason != OK)
 		fail(admin, answer->reason);
 	else if (admin->phase == ADMIN_AT_INFO)

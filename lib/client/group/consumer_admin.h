@@ -2,7 +2,7 @@
  * consumer_admin.h - lists, creates, changes or deletes the consumer groups of a replicated stream, without I/O.
  *
  *      INFO --> TIME --> GROUP --> SCAN --+--> LEADER      an operation (group_operation.h)
- *                          ^              +--> PUT         a creation, a deletion, or an operation during an upgrade
+ *                          ^              +--> PUT         a creation or a deletion
  *                          +------------------- after a conflict
  *
  * The driver calls consumer_admin_next until it returns ADMIN_HAS_ENDED, and has one request open at a time.
@@ -94,9 +94,8 @@ struct consumer_admin { /* the driver only reads */
 void consumer_admin_init(struct consumer_admin *admin, msec now, const struct admin_order *order, uint64_t seed);
 void consumer_admin_fini(struct consumer_admin *admin); /* accepts a zeroed one */
 
-/* is_upgraded: all members have SKILL_V0_8. With ADMIN_SENDS, *request borrows from *bytes, which must be empty. */
-enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, bool is_upgraded, struct buffer *bytes,
-	struct client_request *request);
+/* With ADMIN_SENDS, *request borrows from *bytes, which must be empty. */
+enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, struct buffer *bytes, struct client_request *request);
 /* answer: borrowed; only its reason and bytes are read. was_resent: the call was sent more than once. */
 void consumer_admin_on_answer(struct consumer_admin *admin, msec now, const struct client_fact *answer, bool was_resent);
 

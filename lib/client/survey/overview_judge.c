@@ -86,7 +86,7 @@ static const struct problem_kind isolated[] = {{"isolated", OVERVIEW_UNAVAILABLE
 static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRADED,
 	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " UPGRADE("Upgrade")};
 static const struct problem_kind obsolete = {"older-member", OVERVIEW_DEGRADED,
-	"upgrade it through 0.7, or stop all nodes once; " UPGRADE("Upgrade")};
+	"upgrade it through 0.8, or stop all nodes once; " UPGRADE("Upgrade")};
 static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind duplicate = {"fault", OVERVIEW_DEGRADED,
@@ -708,7 +708,7 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 
 	overview_node_label(&node->peer, node->host, who);
 	if (skills_are_obsolete(node->skills) && node->answer == SURVEY_SILENT)
-		overview_add_problem(judgement->overview, &obsolete, "%s runs 0.6 or earlier, and is refused", who);
+		overview_add_problem(judgement->overview, &obsolete, "%s runs 0.7 or earlier, and is refused", who);
 	else if (node->answer == SURVEY_SILENT && node->fate != FATE_LEFT &&
 		(overview_is_server(node) || (node->skills & SKILL_DURABLE) != 0) && !impaired)
 		overview_add_problem(judgement->overview, &silent, "%s does not answer", who);

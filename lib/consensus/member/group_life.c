@@ -8,7 +8,6 @@
 #include "consensus/member/group_internal.h"
 
 #include "core/base/check.h"
-#include "consensus/raft/incarnation.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/base/memory.h"
 
@@ -188,8 +187,6 @@ void group_reborn(struct group *group, const struct id *lineage)
 	do
 		group->self.incarnation = rng_next(&group->rng);
 	while (group->self.incarnation == 0);
-	if (incarnation_is_tagged(group->options.incarnation))
-		group->self.incarnation = incarnation_tagged(group->self.incarnation);
 	store_rebirth(group, &kept);
 	group_annex_reset(group);
 	group_raft_start(group, NULL);

@@ -9,7 +9,6 @@
 #include "consensus/state/disk_budget.h"
 #include "core/base/memory_shares.h"
 #include "core/base/minmax.h"
-#include "core/wire/skill.h"
 
 #define NEWS_MIN (256u << 10) /* bytes; a smaller change of the ceiling is not announced */
 #define PENDING_NEWS_MIN (2 * (uint64_t)GROUP_COMMAND_MAX) /* the same for pending growth; above any single write */
@@ -256,7 +255,7 @@ static void announce(struct group *group)
 	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		if (!peer->in_raft || peer->health.memory_version == memory->version)
 			continue;
-		bool has_disk = memory->told.disk_ceiling != UINT64_MAX && group_peer_has(group, &peer->id, SKILL_V0_8);
+		bool has_disk = memory->told.disk_ceiling != UINT64_MAX;
 
 		peer->health.memory_version = memory->version;
 		group_send_periodic(group, &peer->id, TOPIC_MEMORY,

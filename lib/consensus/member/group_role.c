@@ -7,7 +7,6 @@
 #include "consensus/member/group_internal.h"
 #include "consensus/raft/raft_tuning.h"
 #include "consensus/state/log_state.h"
-#include "core/wire/skill.h"
 
 #define REPLAY_ELECTIONS 4
 #define BLOCKED_AFTER 2000 /* msec; the renewal of a job has 5 s, which must also cover the failover */
@@ -259,7 +258,7 @@ bool group_role_set_sole_voter(struct group *group, msec now, enum raft_sole_vot
 bool group_role_tell_owner(struct group *group, const struct id *peer, struct bytes bytes)
 {
 	ASSERT(bytes.size <= GROUP_COMMAND_MAX);
-	if (!group_role_is_connected(group, peer) || !group_peer_has(group, peer, SKILL_V0_8))
+	if (!group_role_is_connected(group, peer))
 		return false;
 	group_say(group, peer, LANE_BULK, &(struct group_message){.kind = MESSAGE_OWNER, .lineage = group->id, .bytes = bytes});
 	group->dirty = true;

@@ -28,7 +28,7 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 
 /*
  * Transfers the leadership of an idle, healthy store to its first voter (raft_transfer_preferred), and returns whether it did.
- * A plain group, the lock group, a store with timers, and a group with a voter older than 0.7 keep their leader.
+ * A plain group, the lock group and a store with timers keep their leader.
  */
 bool group_role_rebalance(struct group *group, msec now);
 /* Adds a condition to that: is_busy must return false. The owner is borrowed for as long as the group takes input. */
@@ -140,7 +140,7 @@ bool group_role_has_heir(const struct group *group); /* our history redirects it
 
 /*
  * Gives the owner of another member the fact GROUP_MESSAGE. That needs no quorum and no common history, and the message may be
- * lost. bytes: at most GROUP_COMMAND_MAX, borrowed. Returns false unless the peer is connected and has SKILL_V0_8.
+ * lost. bytes: at most GROUP_COMMAND_MAX, borrowed. Returns false unless the peer is connected.
  */
 bool group_role_tell_owner(struct group *group, const struct id *peer, struct bytes bytes);
 

@@ -11,11 +11,6 @@ static bool is_placed(const struct group *group)
 	return group_role_generation(group) != 0;
 }
 
-static bool is_editable(const struct group *group)
-{
-	return (group_capabilities(group) & SKILL_V0_8) != 0;
-}
-
 static uint64_t own_quota(const struct group *group)
 {
 	return group->options.own_settings ? group->options.own_settings->quota : 0;
@@ -32,7 +27,7 @@ struct store_info group_settings_info(const struct group *group)
 	struct store_info info = {.replica_quota = is_placed(group) ? 0 : own_quota(group),
 		.generation = group_role_generation(group),
 		.index = replica->settings.index,
-		.is_editable = is_editable(group)};
+		.is_editable = true};
 
 	if (group->options.own_settings)
 		info.settings = *group->options.own_settings;
@@ -66,7 +61,7 @@ void group_settings_add(struct group *group, msec now, const struct store_settin
 
 	group->now = now;
 	/* An entry of an earlier call may still be on its way. */
-	if (!is_editable(group) || !group_role_is_current_leader(group) ||
+	if (!group_role_is_current_leader(group) ||
 		(group->settings_added_at > group->replica.index && group->settings_added_at <= raft_last(group->raft)))
 		return;
 	group_require(group, SKILL_V0_8);

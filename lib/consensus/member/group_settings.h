@@ -18,8 +18,8 @@ uint64_t group_settings_index(const struct group *group, uint64_t *changed);
 uint64_t group_settings_quota(const struct group *group);
 
 /*
- * For the current leader of a placed store: commits those of these settings that the log lacks. It does nothing until the
- * upgrade from 0.7 has ended. It may be lost, so call it again while group_settings_logged shows no effect.
+ * For the current leader of a placed store: commits those of these settings that the log lacks.
+ * The entry may be lost, so call it again while group_settings_logged shows no effect.
  */
 void group_settings_add(struct group *group, msec now, const struct store_settings *settings);
 

@@ -37,8 +37,8 @@ enum group_message_kind {
 	MESSAGE_AUDIT,               /* lineage, kind: 1 if the sender is sure, number */
 	MESSAGE_CLEARED,             /* lineage, index: the leader's last, number */
 	MESSAGE_MEMORY,              /* lineage, kind: pending, index: ceiling, number: budget, size: log_max */
-	MESSAGE_OWNER,               /* lineage: the id of the group, bytes. See group_role.h; needs SKILL_V0_8 */
-	MESSAGE_MEMORY_AND_DISK,     /* as MEMORY, and disk: the ceiling that its disk sets; needs SKILL_V0_8 */
+	MESSAGE_OWNER,               /* lineage: the id of the group, bytes. See group_role.h */
+	MESSAGE_MEMORY_AND_DISK,     /* as MEMORY, and disk: the ceiling that its disk sets */
 	MESSAGE_END
 };
 

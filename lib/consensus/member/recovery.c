@@ -5,7 +5,6 @@
 
 #include "core/base/check.h"
 #include "core/base/rng.h"
-#include "consensus/raft/incarnation.h"
 #include "consensus/lineage/lineage_id.h"
 #include "consensus/state/snapshot.h"
 #include "consensus/raft/raft.h"
@@ -132,7 +131,7 @@ static struct persist *make_request(const struct raft *raft, const struct recove
 	request->hard.term = raft_term(raft) + 1;   /* the snapshot may have a later term than the hard state */
 	request->hard.had_three = image->hard.had_three;
 	do
-		request->hard.incarnation = incarnation_tagged(rng_next(&rng));
+		request->hard.incarnation = rng_next(&rng);
 	while (request->hard.incarnation == image->hard.incarnation);
 	request->truncate_from = leftover_of(raft, image);
 	append_configuration(raft, from, &request->hard, &input->peer, request);

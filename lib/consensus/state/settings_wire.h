@@ -23,7 +23,7 @@ struct store_info {
 	uint64_t entries; /* of a queue: all jobs that count toward its capacity */
 	uint64_t bytes; /* of a collection: what counts toward its quota; of a stream: its records */
 	uint64_t index; /* of the log entry that last changed the settings; 0: none has */
-	bool is_editable; /* false until the upgrade from 0.7 has ended */
+	bool is_editable; /* false only from a replica of 0.8 that has not had its `end-upgrade` */
 	bool is_on_hold; /* a queue that is paused; encoded only if true */
 };
 

@@ -25,7 +25,7 @@ static const struct error_row rows[ERROR_COUNT] = {
 	[OK] = {"ok", "is fine", CLOSE_SUCCESS},
 	[ERROR_GRACEFUL] = {"graceful", "shut down cleanly", 204},
 	[ERROR_OLDER_RELEASE] = {"older-release",
-		"runs an older, incompatible version: upgrade 0.6 or earlier through 0.7, or stop all nodes once; see mosaik-upgrade(7)", 100},
+		"runs an older, incompatible version: upgrade 0.7 or earlier through 0.8, or stop all nodes once; see mosaik-upgrade(7)", 100},
 	[ERROR_DIFFERENT_NETWORK] = {"different-network", "is in another network", 101},
 	[ERROR_CANCELLED] = {"cancelled", "cancelled the connection", 102},
 	[ERROR_UNEXPECTED_CLOSE] = {"unexpected-close", "closed without a reason", CLOSE_UNEXPECTED},

@@ -38,7 +38,7 @@ void pool_call_on_result(struct pool_call *call, msec now, enum error reason, st
 /* After POOL_DONE for `create`: whether the store existed before, and an editable setting must be compared. */
 bool pool_call_needs_settings(const struct pool_call *call);
 /*
- * Returns the settings of a placed store. info: NULL for a replica of 0.7, which cannot report them.
+ * Returns the settings of a placed store. info: NULL if they were not read.
  * The record has the placement if the store names none, or if the store cannot be edited yet.
  */
 struct store_settings pool_call_present(const struct pool_record *record, const struct store_info *info);

@@ -212,36 +212,3 @@ void group_receipts_add(struct buffer *receipts, uint64_t request, const struct 
 	for (size_t i = 0; i < kept; i++)
 		put_receipt(receipts, old.receipt[i].request, old.receipt[i].records, old.receipt[i].lost);
 }
-
-/* ---- until the end of the upgrade ---- */
-
-static uint64_t edit_selected(const struct group_operation *operation, struct group_checkpoint *checkpoint,
-	uint64_t (*edit)(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end))
-{
-	uint64_t count = operation->is_for_all ? edit(checkpoint, 0, UINT64_MAX) : 0;
-
-	for (size_t i = 0; i < offset_count(operation); i++)
-		count += edit(checkpoint, offset_at(operation, i), offset_at(operation, i) + 1);
-	return count;
-}
-
-bool group_operation_edit_stored(const struct group_operation *operation, struct range retained, uint64_t epoch,
-	struct group_checkpoint *checkpoint, struct group_result *out)
-{
-	*out = (struct group_result){.verdict = OPERATION_DONE};
-	checkpoint_expire(checkpoint, retained.first);
-	if (operation->kind == OPERATION_REWIND) {
-		out->records = checkpoint_summarize(checkpoint, retained.first, retained.end).backlog -
-			checkpoint_summarize(checkpoint, operation->offset, retained.end).backlog;
-		checkpoint_rewind(checkpoint, operation->offset, epoch);
-	} else if (operation->kind == OPERATION_RETRY) {
-		out->records = edit_selected(operation, checkpoint, checkpoint_retry);
-	} else if (operation->kind == OPERATION_DISMISS) {
-		out->records = edit_selected(operation, checkpoint, checkpoint_dismiss);
-		out->lost = operation->is_for_all ? checkpoint->lost : 0;
-		checkpoint->lost -= out->lost;
-	} else {
-		return false;
-	}
-	return true;
-}

@@ -85,11 +85,4 @@ uint64_t group_receipts_count(struct bytes receipts); /* of all operations so fa
 bool group_receipts_find(struct bytes receipts, uint64_t request, uint64_t after, struct group_result *out);
 void group_receipts_add(struct buffer *receipts, uint64_t request, const struct group_result *result);
 
-/*
- * Until the end of the upgrade, the leader may be of version 0.7, so a client edits the stored checkpoint instead.
- * Returns false if that version lacks the operation. epoch: a new random number.
- */
-bool group_operation_edit_stored(const struct group_operation *operation, struct range retained, uint64_t epoch,
-	struct group_checkpoint *checkpoint, struct group_result *out);
-
 #endif

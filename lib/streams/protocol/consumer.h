@@ -100,7 +100,6 @@ struct consumer_options {
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */
 	struct group_mode mode;            /* of the group. With an order, see member_lease.h */
-	/* With one of these two or a backoff, a producer without the features of 0.8 is lost with ERROR_OLDER_RELEASE. */
 	uint64_t batch;                    /* one command gets up to so many records, at most UINT32_MAX; 0: no batches */
 	bool rejects;                      /* the member is configured to reject records */
 };
@@ -214,7 +213,7 @@ void consumer_done(struct streams *streams, link_id link, uint64_t sequence, enu
 /* Whether the record may start: it has no result yet, it was sent on the link that is open now, and its group is not on hold. */
 bool consumer_is_assigned(const struct streams *streams, link_id link, uint64_t sequence);
 bool consumer_is_on_hold(const struct consumer *consumer);   /* the owner must return the records that it has not started */
-/* As consumer_done(TASK_FAILED), with details. A producer of version 0.7 gets only the status. */
+/* As consumer_done(TASK_FAILED), with details. */
 void consumer_fail(struct streams *streams, link_id link, uint64_t sequence, const struct member_failure *failed,
 	struct outbox *out);
 /* Before consumer_done(TASK_DONE): the answer to a record. */

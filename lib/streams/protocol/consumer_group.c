@@ -333,7 +333,7 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	}
 	account_set_label(crew->account, bytes_of_text(wish->label));
 	/* A reconnection undoes no edit, but restores values that an election has lost before their commit. */
-	if (wish->intro.run == 0 || !crew_stores_0_8(crew))
+	if (wish->intro.run == 0 || !producer->options.is_leader)
 		crew->account->mode.retry = retry_policy_merge(wish->mode.retry, crew->account->mode.retry);
 	else if (crew->commit.receipts.size == 0)
 		crew->account->mode.retry = retry_policy_merge(crew->account->mode.retry, wish->mode.retry);

@@ -45,12 +45,6 @@ static bool is_duration(uint64_t key)
 	return key >= STREAM_LEASE_TTL_MIN && key <= STREAM_LEASE_TTL_MAX;
 }
 
-/* A new leader keeps a stored roster before it knows its capabilities. */
-static bool stores_roster(const struct crew *crew)
-{
-	return crew_stores_0_8(crew) || crew->account->lessees.size > 0;
-}
-
 static void store_key(struct crew *crew, uint64_t key)
 {
 	bytes_put_be64(buffer_extend(&crew->account->lessees, sizeof key), key);
@@ -58,7 +52,7 @@ static void store_key(struct crew *crew, uint64_t key)
 
 void crew_leases_store(struct crew *crew)
 {
-	size_t listed = stores_roster(crew) ? crew->roster.entries.count : 0;
+	size_t listed = crew->producer->options.is_leader ? crew->roster.entries.count : 0;
 	bool fits = crew->lessees.count + listed <= GROUP_LESSEES_MAX;
 
 	buffer_clear(&crew->account->lessees);
@@ -253,7 +247,7 @@ static void leave_roster(struct subscription *worker, const struct departure *ho
 	crew_leases_store(worker->crew);
 }
 
-/* A member of version 0.7 never reports. */
+/* A member that has not reported yet counts as idle. */
 void crew_leases_forget_lost(struct crew *crew)
 {
 	member_roster_forget_lost(&crew->roster);
@@ -428,6 +422,6 @@ uint64_t crew_leases_count_running(const struct crew *crew)
 bool crew_lease_allows(const struct subscription *worker, msec now)
 {
 	if (worker->roster_entry != NULL) /* L7 */
-		return worker->roster_entry->serial <= worker->crew->commit.lessees || !stores_roster(worker->crew);
+		return worker->roster_entry->serial <= worker->crew->commit.lessees || !worker->crew->producer->options.is_leader;
 	return !crew_is_ordered(worker->crew) || (worker->lessee != NULL && now + GRANT_MIN <= worker->lessee->granted_until);
 }

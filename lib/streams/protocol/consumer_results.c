@@ -54,8 +54,7 @@ void source_report_carried(struct source *source, struct outbox *out)
 {
 	const struct consumer_options *options = &source->consumer->options;
 
-	if (source->leaders == NULL || options->room == 0 || !options->runs_commands || source_is_ordered(source) ||
-		!stream_link_has_0_8(source->link))
+	if (source->leaders == NULL || options->room == 0 || !options->runs_commands || source_is_ordered(source))
 		return;
 	uint64_t links = read_state_carried_links(source->read);
 
@@ -153,11 +152,9 @@ void consumer_fail(struct streams *streams, link_id id, uint64_t sequence, const
 	struct target target = target_of(streams, id);
 	bool is_assigned = target.source != NULL && dedup_link_is_bound(&target.link->dedup, sequence);
 
-	if (is_assigned && stream_link_has_0_8(target.source->link)) {
+	if (is_assigned) {
 		outbox_send(out, target.source->link->id, stream_wire_failed(sequence, failed));
 		dedup_link_close(&target.link->dedup, sequence);
-	} else if (is_assigned && failed->failure.status >= 0) {
-		outbox_send(out, target.source->link->id, stream_wire_status(sequence, (uint8_t)failed->failure.status));
 	}
 	consumer_done(streams, id, sequence, TASK_FAILED, out);
 }

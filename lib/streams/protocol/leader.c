@@ -108,8 +108,7 @@ void leader_set_forms(struct producer *producer, msec now, struct form_span form
 enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish,
 	struct bytes criteria)
 {
-	uint64_t stored = (group_mode_is_default(&wish->mode) ? 0 : SKILL_GATE) |
-		(wish->room > 0 ? criteria_needs(criteria) : 0) | (stream_work_needs_0_8(&wish->work) ? SKILL_V0_8 : 0);
+	uint64_t stored = wish->room > 0 ? criteria_needs(criteria) : 0;
 
 	if (!wish->has_intro)
 		return ERROR_NOT_ALLOWED;
@@ -152,12 +151,7 @@ static void drop_deleted(struct account *group, uint64_t first)
 
 void leader_set_capabilities(struct producer *producer, uint64_t skills)
 {
-	bool has_changed = producer->storable != skills;
-
 	producer->storable = skills;
-	for (struct crew *crew = crew_after(producer, NULL); has_changed && crew != NULL; crew = crew_after(producer, crew))
-		if (crew->roster.entries.count > 0)
-			crew_leases_store(crew);
 }
 
 void leader_set_retry(struct producer *producer, struct retry_policy policy)

@@ -28,7 +28,7 @@ struct stored_group {
 
 /* Like producer_write, for the next committed records. They have one stamp. */
 void leader_write(struct producer *producer, msec now, struct supply batch, struct outbox *out);
-/* Those that checkpoints may need. A member whose mode or filter needs another gets ERROR_OLDER_RELEASE. */
+/* Those that checkpoints may need. A member whose filter needs another gets ERROR_OLDER_RELEASE. */
 void leader_set_capabilities(struct producer *producer, uint64_t skills);
 void leader_set_cache(struct producer *producer, size_t size); /* replaces options.keep; bytes, above 0 */
 void leader_set_retry(struct producer *producer, struct retry_policy policy); /* replaces options.tries_max and .backoff */

@@ -63,7 +63,7 @@ static uint8_t state_of(const struct open_record *record)
 }
 
 /* A held record names its member, which gets it back from the next leader. So does one that waits after its link ended. */
-static struct checkpoint_record stored_form(const struct crew *crew, const struct open_record *record)
+static struct checkpoint_record stored_form(const struct open_record *record)
 {
 	struct checkpoint_record stored = {.offset = record->offset,
 		.holder = record->is_held ? record->member : record->holder,
@@ -71,7 +71,7 @@ static struct checkpoint_record stored_form(const struct crew *crew, const struc
 		.status = record->status,
 		.state = state_of(record)};
 
-	if (open_record_waits(record) && stored.holder == 0 && stored.state == CHECKPOINT_OPEN && crew_stores_0_8(crew)) {
+	if (open_record_waits(record) && stored.holder == 0 && stored.state == CHECKPOINT_OPEN) {
 		stored.state = CHECKPOINT_WAITING;
 		stored.due = ((uint64_t)record->due_date + DUE_STEP - 1) / DUE_STEP * DUE_STEP;
 	}
@@ -88,7 +88,7 @@ void crew_list_records(const struct crew *crew, struct checkpoint_records *out)
 
 		while (at < failed->count && failed->record[at].offset < record->offset)
 			checkpoint_records_add(out, failed->record[at++]);
-		checkpoint_records_add(out, stored_form(crew, record));
+		checkpoint_records_add(out, stored_form(record));
 	}
 	while (at < failed->count)
 		checkpoint_records_add(out, failed->record[at++]);
@@ -115,8 +115,6 @@ static void encode(const struct crew *crew, struct buffer *out, struct buffer *e
 	crew_list_records(crew, &checkpoint.records);
 	if (errors != NULL)
 		checkpoint_select_errors(&checkpoint, errors);
-	if (!crew_stores_0_8(crew))
-		checkpoint.errors = bytes_of(NULL, 0);
 	checkpoint_encode(&checkpoint, out);
 	checkpoint_records_fini(&checkpoint.records);
 }

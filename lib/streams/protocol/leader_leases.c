@@ -350,8 +350,6 @@ static enum stream_lease_verdict admit(struct producer *producer, msec now, cons
 	enum stream_lease_verdict verdict = STREAM_LEASE_ANSWERED;
 	struct criteria *criteria = NULL;
 
-	if ((producer->storable & SKILL_V0_8) == 0) /* a new leader does not know its capabilities yet */
-		return STREAM_LEASE_REPEATED;
 	if (claim->criteria.size > 0 && criteria_new(claim->criteria, &criteria) != OK)
 		return STREAM_LEASE_MALFORMED;
 	if (crew == NULL)

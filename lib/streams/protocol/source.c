@@ -406,10 +406,6 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	source->state = SOURCE_SUBSCRIBING;
 	if (source->leaders != NULL)
 		source->consumer->replication = REPLICATION_PERMITTED;
-	if (source_needs_newer_producer(source)) {
-		source_give_up(source, now, source->link->skills != 0 ? ERROR_OLDER_RELEASE : ERROR_UNKNOWN_PEER, out);
-		return;
-	}
 	source_send_request(source, now, out);
 	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 }

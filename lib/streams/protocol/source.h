@@ -131,8 +131,6 @@ void source_put_gap(struct source *source, msec now, struct range missed);
 bool source_check_gap(struct source *source, msec now, const struct stream_message *message);
 void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
 
-/* source_request.c */
-bool source_needs_newer_producer(const struct source *source); /* than the one on its link */
 void source_send_request(const struct source *source, msec now, struct outbox *out);
 bool source_seeks_limit(const struct source *source); /* its next or current link only looks up the offset of LIMIT_AGE */
 

@@ -90,13 +90,6 @@ static struct stream_work work_of(const struct consumer_options *options)
 	return (struct stream_work){options->mode.retry.backoff, options->batch, options->rejects};
 }
 
-bool source_needs_newer_producer(const struct source *source)
-{
-	struct stream_work work = work_of(&source->consumer->options);
-
-	return stream_work_needs_0_8(&work) && !stream_link_has_0_8(source->link);
-}
-
 void source_send_request(const struct source *source, msec now, struct outbox *out)
 {
 	struct stream_work work = work_of(&source->consumer->options);
@@ -114,7 +107,7 @@ void source_send_request(const struct source *source, msec now, struct outbox *o
 		outbox_send(out, source->link->id, stream_wire_spare());
 	if (!group_mode_is_default(&source->consumer->options.mode))
 		outbox_send(out, source->link->id, stream_wire_mode(&source->consumer->options.mode));
-	if (source->consumer->options.room > 0 && stream_link_has_0_8(source->link))
+	if (source->consumer->options.room > 0)
 		outbox_send(out, source->link->id, stream_wire_work(&work));
 	if (source->consumer->options.room_max > source->consumer->options.room)
 		outbox_send(out, source->link->id, stream_wire_grow(source->consumer->options.room_max));

@@ -96,12 +96,6 @@ struct stream_work {
 	bool rejects;
 };
 
-/* Whether version 0.7 would do something else than the member wants. */
-static inline bool stream_work_needs_0_8(const struct stream_work *work)
-{
-	return work->backoff.first != 0 || work->batch > 0 || work->rejects;
-}
-
 /* An item of RENEW: key [8], offset [8], has_succeeded [1]. The numbers are big-endian. */
 #define STREAM_CARRIED_SIZE 17
 struct carried_record {

@@ -195,8 +195,8 @@ struct streams_fact {
 	uint64_t sent;             /* UNSUBSCRIBED: records */
 	uint64_t missed;           /* UNSUBSCRIBED, EXPIRED, ENDED: records that this reader was not sent */
 	struct id group;           /* the consumer group; zero: the fact is about plain consumers */
-	uint64_t attempts;         /* GAVE_UP, BATCH for a group member: failed ones. Version 0.7 reports any redelivery as 1 */
-	struct retry_policy policy; /* BATCH for a group member: in effect for its group; zero from version 0.7 */
+	uint64_t attempts;         /* GAVE_UP, BATCH for a group member: failed ones */
+	struct retry_policy policy; /* BATCH for a group member: in effect for its group */
 	uint64_t tries;            /* BATCH for a group member: as in GIVEN; see solo.h */
 	uint64_t ticket;           /* UNDELIVERED, GAVE_UP: for producer_dead_letters_stored */
 	uint64_t answer_offset;    /* ANSWER: bytes of the answer before this part */

@@ -115,11 +115,6 @@ static inline bool stream_link_has_extensions(const struct stream_link *link)
 	return ((link->skills | SKILL_V0_8) & SKILLS_OF_0_8) == SKILLS_OF_0_8;
 }
 
-static inline bool stream_link_has_0_8(const struct stream_link *link)
-{
-	return (link->skills & SKILL_V0_8) != 0;
-}
-
 /* ---- facts: struct streams_fact ---- */
 
 /* Appends a fact that is zeroed but for its kind. It is valid until the next one is put. */
@@ -648,12 +643,6 @@ static inline bool crew_keeps_failed(const struct crew *crew)
 	const struct producer *producer = crew->producer;
 
 	return producer->past != NULL && !producer->options.is_leader && !producer->options.tell_undelivered && !crew_is_ordered(crew);
-}
-
-/* Whether the group's checkpoints may have the format of version 0.8. */
-static inline bool crew_stores_0_8(const struct crew *crew)
-{
-	return (crew->producer->storable & SKILL_V0_8) != 0;
 }
 
 /* The keys of lost records are unknown, so no key may continue. */

@@ -6,7 +6,6 @@
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
-#include "core/wire/skill.h"
 #include "streams/replica/stream_replica_internal.h"
 
 #define REQUESTS_MAX 4096 /* that wait for a reply */
@@ -29,11 +28,6 @@ static uint64_t reachable_term(const struct stream_replica *replica)
 	if (id_is_zero(&view.leader) || id_equal(&view.leader, &view.self.peer))
 		return replica->served_term;
 	return raft_term(group_raft(replica->options.group));
-}
-
-static bool has_ended_upgrade(const struct stream_replica *replica)
-{
-	return (group_capabilities(replica->options.group) & SKILL_V0_8) != 0;
 }
 
 static void forget(struct stream_replica *replica, struct open_request *open)
@@ -71,7 +65,7 @@ static void open_request(struct stream_replica *replica, const struct stream_req
 	memory_claim_init(&open->claim, group_memory_account(replica->options.group), CLAIM_FIXED, NULL);
 	memory_claim_set(&open->claim, sizeof *open);
 	list_append(&replica->requests, &open->link);
-	if (++replica->request_count > REQUESTS_MAX || !has_ended_upgrade(replica))
+	if (++replica->request_count > REQUESTS_MAX)
 		finish(replica, open, bytes_of(NULL, 0));
 	else if (replica->served_term != 0)
 		stream_replica_emit(replica,
@@ -86,9 +80,7 @@ void stream_requests_on_query(struct stream_replica *replica, msec now, uint64_t
 	struct group *group = replica->options.group;
 
 	replica->now = now;
-	if (!has_ended_upgrade(replica))
-		group_answer(group, replica->now, ticket, ERROR_OLDER_MEMBER, bytes_of(NULL, 0));
-	else if (group_role(group).preference == PREFER_OBSERVER)
+	if (group_role(group).preference == PREFER_OBSERVER)
 		group_answer(group, replica->now, ticket, ERROR_NOT_ALLOWED, bytes_of(NULL, 0));
 	else
 		open_request(replica, request, ticket, &(struct id){{0}});

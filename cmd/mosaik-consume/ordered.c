@@ -63,7 +63,7 @@ static bool describe(const struct consume *consume, const struct consume_source 
 	else if (source->standing.blocked > 0)
 		(void)snprintf(text, TEXT_SIZE,
 			"failed records block %" PRIu64 " key%s in consumer group '%s' of stream '%s'; "
-			"'mosaik %s retry' runs them again, and 'mosaik %s dismiss' skips them",
+			"'mosaik %s retry' runs them again, and 'mosaik %s dismiss --all' skips them",
 			source->standing.blocked, source->standing.blocked == 1 ? "" : "s", group, stream, program, program);
 	else
 		return false;

@@ -20,6 +20,7 @@ static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "address the daemon that uses DIR"},
 	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "drain down to one voter; rekey over new writes"},
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL, "recover, although writes may be lost"},
+	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "also discard the failed records"},
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", "MOSAIK_GROUP_KEY",
 		"try the store key in FILE; repeatable"},
 	{.name = NULL},
@@ -41,7 +42,7 @@ static int dismiss_run(const struct node_settings *settings)
 {
 	options_require_network(&settings->common);
 	return dismiss_everywhere(&settings->common,
-		(struct dismissal_request){settings->operand, settings->group, .retries = false});
+		(struct dismissal_request){settings->operand, settings->group, .discards = settings->all});
 }
 
 static int retry_run(const struct node_settings *settings)
@@ -57,7 +58,7 @@ static const struct node_row subcommands[] = {
 	{{"resume", "", "undo a drain", .options = "data"}, resume_run, NODE_IS_LOCAL, NULL},
 	{{"remove", "PEER", "remove a dead host from every store", .options = "key ticket raw-ticket require-ticket"},
 		remove_run, NODE_HAS_OPERAND, "a host name or an id prefix"},
-	{{"dismiss", "NAME [GROUP]", "clear a loss or an absence that status reports", .options = ""}, dismiss_run,
+	{{"dismiss", "NAME [GROUP]", "clear a loss or an absence that status reports", .options = "all"}, dismiss_run,
 		NODE_HAS_OPERANDS, "the name of a stream, store or host"},
 	{{"retry", "STREAM [GROUP]", "redeliver the failed records of a consumer group", .options = ""}, retry_run,
 		NODE_HAS_OPERANDS, "the name of a stream"},

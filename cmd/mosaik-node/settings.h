@@ -12,7 +12,7 @@ struct node_settings {
 	const char *operand; /* of the subcommand; NULL: it has none */
 	const char *group; /* the second operand of dismiss and retry; NULL: none */
 	struct texts keys;
-	bool force, from_survivors;
+	bool force, from_survivors, all;
 };
 
 struct node_row {

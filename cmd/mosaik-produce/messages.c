@@ -135,7 +135,7 @@ static void warn_failed(const struct messages *messages, msec now, const struct 
 
 	if (fact->kind != PRODUCER_GAVE_UP)
 		warn("record %" PRIu64 " failed %" PRIu64 " time%s, and %s consumer group '%s' "
-		     "until 'mosaik node retry' or 'mosaik node dismiss'",
+		     "until 'mosaik node retry' or 'mosaik node dismiss --all'",
 			fact->sequence, fact->attempts, plural,
 			fact->kind == PRODUCER_KEPT ? "is kept for" : "blocks its key in", group_name(fact, now, name));
 	else if (messages->settings->undelivered && fact->attempts == 0)
@@ -346,7 +346,7 @@ int messages_print_outcome(const struct messages *messages, msec now, const stru
 	if (outcome->kept > 0)
 		report("failed", NULL,
 			"%" PRIu64 " records have failed, and are kept in '%s'; run the producer with --follow, "
-			"and then 'mosaik node retry STREAM' or 'mosaik node dismiss STREAM'",
+			"and then 'mosaik node retry STREAM' or 'mosaik node dismiss STREAM --all'",
 			outcome->kept, messages->settings->data);
 	if (status != EXIT_YES)
 		return status;

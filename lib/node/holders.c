@@ -283,15 +283,24 @@ bool holders_are_settled(const struct holder_table *holders)
 
 /* ---- the groups of a plain producer ---- */
 
-void holders_dismiss_groups(struct producer *producer, msec now, struct holder_counts sums)
+/* Returns what is left of the sums. */
+static struct holder_counts dismiss_each(struct producer *producer, msec now, struct holder_counts sums, bool discards)
 {
 	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
-		struct holder_counts own = {u64_min(sums.lost, group.lost), u64_min(sums.failed, group.failed)};
+		uint64_t failed = group.failed - (discards ? 0 : group.kept + group.blocked);
+		struct holder_counts own = {u64_min(sums.lost, group.lost), u64_min(sums.failed, failed)};
 
 		if (own.lost > 0 || own.failed > 0)
 			producer_dismiss(producer, &group.name, own.lost, own.failed);
 		sums = (struct holder_counts){sums.lost - own.lost, sums.failed - own.failed};
 	}
+	return sums;
+}
+
+/* The count of one group must not discard the records of another. */
+void holders_dismiss_groups(struct producer *producer, msec now, struct holder_counts sums)
+{
+	(void)dismiss_each(producer, now, dismiss_each(producer, now, sums, false), true);
 }
 
 struct group_totals holders_group_totals(const struct producer *producer, msec now)

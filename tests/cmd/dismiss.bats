@@ -48,10 +48,27 @@ leave_failure() {
 	eventually exports b 'backlog_failed_records.*"spool"} 1'
 }
 
+@test "without --all, a dismissal clears the loss of a running or stopped producer, and keeps its failed record" {
+	damage() { : >"$(echo spool/*/)framing" && producer && eventually reports '^lost: '; }
+	leave_failure
+	damage
+	mosaik-node dismiss jobs
+	omits '^lost'
+	stop "$producer"
+	damage
+	stop "$producer"
+	mosaik-node dismiss jobs
+	omits '^lost'
+	reports '^failed: the spool .* has 1 failed record'
+	producer
+	eventually has_row '.group == "g" and .failed == 1'
+	[ "$(mosaik-node retry jobs)" = 'retrying 1 record' ]
+}
+
 @test "a daemon that was down during a dismissal learns it from the others" {
 	leave_failure
 	stop "$pid_a"
-	mosaik-node dismiss jobs
+	mosaik-node dismiss jobs --all
 	crash "$pid_b"
 	daemon b -p "$at_a"
 	daemon a
@@ -61,7 +78,7 @@ leave_failure() {
 
 @test "an old dismissal that only a stopped daemon has hides no later failure" {
 	leave_failure
-	mosaik-node dismiss jobs
+	mosaik-node dismiss jobs --all
 	stop "$pid_b"
 	producer
 	eventually has_row '.group == "g" and .failed == 0'
@@ -82,7 +99,7 @@ leave_failure() {
 	stop "$producer"
 	grep "no daemon is running, so 'mosaik status' cannot report" producer.err
 	producer
-	mosaik-node dismiss jobs
+	mosaik-node dismiss jobs --all
 	crash "$producer"
 	producer
 	has_row '.group == "g" and .failed == 0'
@@ -92,7 +109,7 @@ leave_failure() {
 	producer
 	fail_one
 	mkdir -p "$(echo spool/*/)spool-epoch/obstacle"
-	background mosaik-node dismiss jobs 2>dismiss.err
+	background mosaik-node dismiss jobs --all 2>dismiss.err
 	eventually has_row '.group == "g" and .failed == 0'
 	crash "$producer"
 	status_of "$pid"
@@ -111,7 +128,7 @@ leave_failure() {
 	address=$(free_address)
 	producer -b "$address"
 	fail_one
-	MOSAIK_HOST_FILE=$PWD/reader.host run -77 mosaik-node dismiss jobs --no-local -p "$address"
+	MOSAIK_HOST_FILE=$PWD/reader.host run -77 mosaik-node dismiss jobs --all --no-local -p "$address"
 	[[ $output == *'this host lacks the permission'* ]]
 	has_row '.failed == 1'
 }

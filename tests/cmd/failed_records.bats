@@ -52,11 +52,15 @@ fail_two() {
 	eventually grep -q bad out
 }
 
-@test "--peek lists the failed records, and node dismiss deletes them" {
+@test "--peek lists the failed records, and node dismiss deletes them only with --all" {
 	fail_two
 	serve --data d
 	is <(mosaik-consume --peek --to end s) $'bad1\nbad2'
-	mosaik-node dismiss s g
+	run -1 mosaik-node dismiss s g
+	[[ $output == *'keeps 2 failed records'*--all* ]]
+	has_row '.group == "g" and .failed == 2'
+	reports "^failed: .*'mosaik node dismiss s g --all'"
+	mosaik-node dismiss s g --all
 	end_input
 	exits 0 "$producer"
 	drain --as g

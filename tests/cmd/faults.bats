@@ -240,7 +240,7 @@ check() {
 		run -1 mosaik-node retry spool o
 		run -1 mosaik-stream dismiss stream g 7
 		mosaik-stream dismiss stream g 0
-		mosaik-node dismiss spool
+		mosaik-node dismiss spool --all
 		mosaik-pqueue del pqueue key
 	}
 	check attempts remedy
@@ -494,7 +494,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	stop "$pid_hub"
 	reports "^failed: the spool .* of stream 'spool' has 1 failed record"
 	reports "^note: stopped: .* of stream 'spool' was stopped, with 3 records waiting"
-	mosaik-node dismiss spool
+	mosaik-node dismiss spool --all
 	daemon hub
 	eventually is_healthy
 }
@@ -507,7 +507,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	run mosaik-consume --as g -c 1 spool -- false
 	eventually has_row '.failed == 1'
 	stop "$pid_plain"
-	mosaik-node dismiss spool
+	mosaik-node dismiss spool --all
 	producer plain --retry 1 --follow spool
 	eventually has_row '.group == "g" and .failed == 0'
 	stop "$pid_plain"
@@ -530,10 +530,10 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	stop "$pid_hub"
 	daemon hub
 	eventually eval '[ "$(mosaik-status | grep -c "daemon.* up$")" = 2 ]'
-	mosaik-node dismiss spool
+	mosaik-node dismiss spool --all
 	producer plain --follow spool
 	eventually has_row '.group == "g"'
-	run mosaik-node dismiss spool
+	run mosaik-node dismiss spool --all
 	eventually has_row '.group == "g" and .failed == 0'
 	stop "$pid_plain"
 	fail_one

@@ -36,7 +36,7 @@ apply() {
 		sh -c '[ ! -e bad.$MOSAIK_SEQUENCE ] && echo $MOSAIK_SEQUENCE >>applied'
 }
 
-# The caller defines `remedy VERB`.
+# The caller defines `remedy VERB [OPTION]`.
 blocks_one_key() { # own|replicated
 	serve "$1"
 	events a b a c b c | publish "$1"
@@ -55,7 +55,7 @@ blocks_one_key() { # own|replicated
 	remedy retry
 	run -65 apply
 	prints "1 4 0 2" cat applied
-	remedy dismiss
+	remedy dismiss --all
 	apply
 	prints "1 4 0 2 5" cat applied
 	for other in "" --ordered --order-by=x; do
@@ -66,13 +66,13 @@ blocks_one_key() { # own|replicated
 }
 
 @test "a failed record of a replicated stream blocks only its key, through a restart, until retry or dismiss" {
-	remedy() { stream "$1" db; }
+	remedy() { stream "$1" db "${@:2}"; }
 	blocks_one_key replicated
 	prints "0 key k 1" stream groups -o blocked,order,field,attempts
 }
 
 @test "the same holds for a producer's own stream" {
-	remedy() { mosaik-node "$1" events; }
+	remedy() { mosaik-node "$1" events "${@:2}"; }
 	blocks_one_key own
 }
 

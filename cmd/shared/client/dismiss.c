@@ -19,7 +19,7 @@ struct dismiss_run {
 	struct network_view view;
 	struct dismissal_request request;
 	struct id_table sent; /* struct dismissed, by key_of */
-	size_t replicated; /* groups that only `mosaik stream dismiss` can clear */
+	size_t advised; /* backlogs that only another command can clear */
 };
 
 struct dismissed {
@@ -70,10 +70,13 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 
 	if (choice == DISMISSAL_REPLICATED)
 		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; "
-		     "run 'mosaik stream %s %s %s'",
+		     "run 'mosaik stream %s %s %s%s'",
 			row->label, run->request.name, run->request.retries ? "retry" : "dismiss", run->request.name,
-			row->label);
-	run->replicated += choice == DISMISSAL_REPLICATED;
+			row->label, run->request.discards ? " --all" : "");
+	else if (choice != DISMISSAL_SKIP && !run->request.retries && !run->request.discards && dismissal_retriable(row) > 0)
+		warn("the %s '%s' keeps %" PRIu64 " failed records; 'retry' delivers them again, and --all discards them",
+			backlogs_kind_word(row->kind), row->label, dismissal_retriable(row));
+	run->advised += choice == DISMISSAL_REPLICATED || choice == DISMISSAL_SPARED;
 	char waiting[40] = "";
 
 	if (sent && dismissal.seen != 0 && row->records > 0 && row->records != REPORT_UNKNOWN)
@@ -182,11 +185,11 @@ static int dismiss(struct dismiss_run *run)
 		warn("%zu nodes did not answer, and have changed nothing", silent);
 	if (run->sent.count > 0)
 		return status;
-	if (run->replicated == 0 && run->request.group && !run->request.retries)
+	if (run->advised == 0 && run->request.group && !run->request.retries)
 		warn("no running producer reports a loss of group '%s'; "
 		     "for a stopped or absent producer, run 'mosaik node dismiss %s'",
 			run->request.group, run->request.name);
-	else if (run->replicated == 0)
+	else if (run->advised == 0)
 		warn("no %s of '%s'; 'mosaik status' names the remedy for each problem",
 			run->request.retries ? "running producer keeps a failed record" : "node reports a loss or an absence",
 			run->request.name);

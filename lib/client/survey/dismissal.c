@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "core/base/minmax.h"
+
 /* A name, its id, or the short id that `status` prints in place of an unpublished name. */
 static bool names(const char *text, const struct id *id)
 {
@@ -30,6 +32,12 @@ static bool has_counts(const struct backlog_row *row)
 	return (row->lost > 0 && row->lost != REPORT_UNKNOWN) || row->failed > 0 || row->blocked > 0;
 }
 
+uint64_t dismissal_retriable(const struct backlog_row *row)
+{
+	return u64_min(row->kept + row->blocked, row->failed);
+}
+
+/* A producer subtracts `failed` from its count first, and discards records only for the rest. */
 enum dismissal_choice dismissal_of_backlog(const struct overview *overview, struct dismissal_request request,
 	const struct backlog_row *row, struct report_dismissal *out)
 {
@@ -45,11 +53,15 @@ enum dismissal_choice dismissal_of_backlog(const struct overview *overview, stru
 	if (request.retries && (row->kind != BACKLOG_GROUP || (row->blocked == 0 && row->kept == 0)))
 		return DISMISSAL_SKIP;
 	row = newest_copy(&overview->backlogs, row);
+	uint64_t spared = request.retries || request.discards ? 0 : dismissal_retriable(row);
+
+	if (spared > 0 && spared == row->failed && (row->lost == 0 || row->lost == REPORT_UNKNOWN))
+		return DISMISSAL_SPARED;
 	*out = (struct report_dismissal){.subject = row->stream,
 		.group = row->group,
 		.lost = row->lost != REPORT_UNKNOWN ? row->lost + row->dismissed.lost : 0,
-		.failed = row->failed + row->dismissed.failed,
-		.seen = row->fate != FATE_PRESENT ? row->version : 0,
+		.failed = row->failed - spared + row->dismissed.failed,
+		.seen = row->fate != FATE_PRESENT && spared == 0 ? row->version : 0,
 		.epoch = row->epoch,
 		.retries = request.retries};
 	return DISMISSAL_SEND;

@@ -11,13 +11,17 @@ struct dismissal_request { /* the strings are borrowed */
 	const char *name; /* of a stream, store or host, or a prefix of a node's id */
 	const char *group; /* only this consumer group of the stream; NULL: everything */
 	bool retries; /* see struct report_dismissal */
+	bool discards; /* also the failed records that could be retried; otherwise only counts are cleared */
 };
 
 enum dismissal_choice {
 	DISMISSAL_SKIP,
 	DISMISSAL_SEND,
+	DISMISSAL_SPARED, /* it has only failed records, which the request does not discard */
 	DISMISSAL_REPLICATED /* the counts are in the stream, where `mosaik stream dismiss` clears them */
 };
+
+uint64_t dismissal_retriable(const struct backlog_row *row); /* the failed records that are kept, or block a key */
 
 /* The overview must not be judged. Both set *out only if it is to be sent. */
 enum dismissal_choice dismissal_of_backlog(const struct overview *overview, struct dismissal_request request,

@@ -16,7 +16,9 @@
 #define SUBJECT_SIZE (2 * ENTRY_NAME_MAX + 64)
 
 #define ROW_DISMISS "run 'mosaik node dismiss STREAM GROUP'" /* leaves the stream's other problems */
+#define ROW_DISCARD "'mosaik node dismiss STREAM GROUP --all'"
 #define STREAM_DISMISS "'mosaik stream dismiss STREAM GROUP'"
+#define STREAM_DISCARD "'mosaik stream dismiss STREAM GROUP --all'"
 
 static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " ROW_DISMISS};
 static const struct problem_kind lost_replicated = {"lost", OVERVIEW_DEGRADED,
@@ -29,19 +31,19 @@ static const struct problem_kind forgotten = {"lost", OVERVIEW_DEGRADED,
 static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
 	"read the producer's log and any --undelivered file, and then " ROW_DISMISS};
 static const struct problem_kind kept = {"failed", OVERVIEW_DEGRADED,
-	"run 'mosaik node retry STREAM GROUP', or delete them with 'mosaik node dismiss STREAM GROUP'"};
+	"run 'mosaik node retry STREAM GROUP', or delete them with " ROW_DISCARD};
 static const struct problem_kind kept_stopped = {"failed", OVERVIEW_DEGRADED,
-	"start its producer with --follow and run 'mosaik node retry STREAM', or to delete them, " ROW_DISMISS};
+	"start its producer with --follow and run 'mosaik node retry STREAM', or to delete them, run " ROW_DISCARD};
 static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
-	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISMISS};
+	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISCARD};
 static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
 	"run 'mosaik pqueue retry STORE --all', or give one up with 'mosaik pqueue del STORE KEY'"};
 static const struct problem_kind blocked = {"blocked", OVERVIEW_DEGRADED,
-	"run 'mosaik node retry STREAM GROUP', or drop those records with 'mosaik node dismiss STREAM GROUP'"};
+	"run 'mosaik node retry STREAM GROUP', or drop those records with " ROW_DISCARD};
 static const struct problem_kind blocked_stopped = {"blocked", OVERVIEW_DEGRADED,
-	"start its producer and run 'mosaik node retry STREAM', or to drop those records, " ROW_DISMISS};
+	"start its producer and run 'mosaik node retry STREAM', or to drop those records, run " ROW_DISCARD};
 static const struct problem_kind blocked_replicated = {"blocked", OVERVIEW_DEGRADED,
-	"run 'mosaik stream retry STREAM GROUP', or give up those records with " STREAM_DISMISS};
+	"run 'mosaik stream retry STREAM GROUP', or give up those records with " STREAM_DISCARD};
 static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
 static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};

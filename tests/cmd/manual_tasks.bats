@@ -131,13 +131,13 @@ check_failed_export_and_import_destroy_nothing() {
 
 has_messages() { mosaik-consume logs --from begin --to end | sed -n 's/.* app line //p' | cmp - <(seq "$1"); } # COUNT
 
-@test "mosaik-guide(7): rsyslog ships its messages, also across a restart" {
+@test "mosaik-guide(7): rsyslog ships its messages, also across a log rotation and a restart" {
 	command -v rsyslogd >/dev/null || skip "needs rsyslogd"
-	local modules count
+	local modules count producer
 	ready mosaik-bootstrap --pool -q >/dev/null
 	mosaik-stream create logs -W "$(scaled 60)"
 	# rsyslog passes no environment. This script supplies the test's own, in place of mosaik.conf(5).
-	{ echo '#!/bin/bash' && export -p && echo 'exec mosaik "$@"'; } >program
+	{ echo '#!/bin/bash' && export -p && echo 'echo $$ >>'"$PWD"'/producers; exec mosaik "$@"'; } >program
 	chmod +x program
 	{
 		echo "global(workDirectory=\"$PWD\" processInternalMessages=\"on\" net.enableDNS=\"off\")"
@@ -146,9 +146,14 @@ has_messages() { mosaik-consume logs --from begin --to end | sed -n 's/.* app li
 	} >rsyslog.conf
 	modules=$(compgen -G "$(command -v rsyslogd).d/usr/lib/*/rsyslog") || true
 	for count in 1000 2000; do
-		seq -f 'line %g' $((count - 999)) "$count" >>input
+		seq -f 'line %g' $((count - 999)) $((count - 500)) >>input
 		background rsyslogd ${modules:+-M "$modules"} -n -f "$PWD/rsyslog.conf" -i NONE 2>>rsyslog.err
+		eventually has_messages $((count - 500))
+		producer=$(tail -n 1 producers)
+		kill -HUP "$pid" "$producer" # Debian's log rotation signals the whole unit
+		seq -f 'line %g' $((count - 499)) "$count" >>input
 		eventually has_messages "$count"
+		[ "$(tail -n 1 producers)" = "$producer" ]
 		kill "$pid"
 		status_of "$pid"
 	done

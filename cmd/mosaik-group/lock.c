@@ -1,10 +1,8 @@
 /*
  * lock.c - run CMD while nobody else who asks for the same lock does.
  *
- * The kernel decides on one host (lock_local.h), keepers decide between hosts (lock_remote.h). A silent keeper never hands the decision
- * back to the kernel.
+ * The lock servers grant every lock (lock_remote.h). A kernel lock only queues the clients of one host (lock_local.h).
  */
-#include <fnmatch.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,19 +15,14 @@
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/host_config.h"
-#include "cmd/shared/session/host_access.h"
 #include "cmd/shared/session/refusal.h"
 #include "io/os/program_path.h"
 
 #define NAME_SIZE 300
 #define REASON_SIZE 1024
-#define FLOCK_ARGUMENT "@([-/]*|?([xes])?(o)?(w*([0-9.]))|[0-9]?([0-9])?([0-9]))" /* a path, options or a descriptor */
 #define LOOK_AGAIN 1000          /* msec between looks for keepers */
-#define SERVER_WAIT 10000        /* msec without -W, if only a sign of other hosts requires a lock server */
+#define SERVER_WAIT 10000        /* msec without -W, unless a lock server is expected */
 
-static const char
-	no_keeper[] = "--expect requires a lock across hosts, but no lock server is known: name one with -p";
-static const char enforced[] = "this network enforces host certificates, so a lock needs a lock server: name one with -p";
 static const char silent_keeper[] = "a lock server of this host or LAN does not answer, or a local node reaches none of its peers";
 
 /* GROUP[/NAME]; text: of NAME_SIZE bytes, kept by the lock. */
@@ -52,36 +45,23 @@ static bool has_servers(enum lock_servers_found found)
 	return found == LOCK_SERVERS_NAMED || found == LOCK_SERVERS_LISTED;
 }
 
-/* Returns the sign that other hosts may compete for the lock, for a search that found no server; NULL: there is none. */
-static const char *sign_of_other_hosts(enum lock_servers_found found)
+/* For a search that found no server: writes the message. Returns whether a server exists or is about to start. */
+static bool explain_absence(const struct lock_request *lock, enum lock_servers_found found, char out[REASON_SIZE])
 {
-	if (found == LOCK_SERVERS_NONE_FOR_HOSTS)
-		return "the network has other hosts, but no lock server: run 'mosaik bootstrap' and name it with -p, "
-		       "or use flock(1) for a lock on this host only";
-	if (found == LOCK_SERVERS_NONE_DISCOVERED)
-		return "--discover found no lock server: run 'mosaik bootstrap', or add --discover none for a lock on this host only";
-	return NULL;
-}
+	const struct host_config *config = host_config_get();
 
-/*
- * For a search that found no server. Returns why one may exist all the same, or NULL. The result may be in `text`.
- * Exits if this user cannot learn the servers of the host, because waiting would not help.
- */
-static const char *why_servers_may_exist(const struct common *common, enum lock_servers_found found, char text[REASON_SIZE])
-{
-	enum host_membership membership = host_config_membership(&common->network);
-
-	if (membership == HOST_MEMBER) {
-		snprintf(text, REASON_SIZE, "'%s'%s names this network, so a lock needs a lock server, and none answers: "
-			"start the daemon, or name the servers in peer lines or with -p", host_config_path(), host_config_get()->skipped);
-		return text;
+	if (host_config_membership(&lock->common.network) == HOST_MEMBER) {
+		snprintf(out, REASON_SIZE, "'%s'%s names this network, but no lock server answers: "
+			"start the daemon, or name the servers in peer lines or with -p", host_config_path(), config->skipped);
+		return true;
 	}
-	if (found == LOCK_SERVERS_UNREACHABLE)
-		return silent_keeper;
-	if (membership == HOST_HIDDEN_MEMBER)
-		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "this host may share its locks with others, but no lock server is known: %s; "
-			"name the servers with -p, or set MOSAIK_HOST_CONFIG=/dev/null for a lock on this host only", host_config_why_hidden());
-	return NULL;
+	if (found == LOCK_SERVERS_UNREACHABLE) {
+		snprintf(out, REASON_SIZE, "%s", silent_keeper);
+		return true;
+	}
+	snprintf(out, REASON_SIZE, "no lock server is known: run the daemon, 'mosaik bootstrap', on a fixed port, name one with -p, "
+		"or use flock(1) for a lock on this host only%s%s", config->problem[0] ? "; " : "", config->problem);
+	return lock->settings->expect > 1;
 }
 
 static enum lock_servers_found find_in_time(struct lock_request *lock, struct texts *texts)
@@ -91,44 +71,28 @@ static enum lock_servers_found find_in_time(struct lock_request *lock, struct te
 	return lock_server_list_find(&lock->common, texts);
 }
 
-/*
- * Returns false if this host decides alone. That is also not allowed with --expect, which says that other hosts compete,
- * or in an enforcing network, where a host cannot tell a network without lock servers from one that has revoked it.
- * A sign of other hosts stays in force for the whole wait, because a host that leaves the catalog may only be partitioned.
- */
-static bool find_keepers(struct lock_request *lock, struct texts *texts)
+/* Exits if there is no server by `give_up_at`. Once a server is expected, only -W limits the wait. */
+static void await_servers(struct lock_request *lock, msec give_up_at, struct texts *texts)
 {
 	enum lock_servers_found found;
-	bool is_told = false, is_enforcing = access_is_enforcing(host_access_peek(&lock->common));
-	const msec others_until = lock->settings->common.has_timeout ? lock->deadline : guardian_clock() + SERVER_WAIT;
-	const char *others = NULL;
-	char text[REASON_SIZE];
+	bool has_warned = false;
+	char reason[REASON_SIZE];
 
 	while (!has_servers(found = find_in_time(lock, texts))) {
-		const char *reason = why_servers_may_exist(&lock->common, found, text);
+		if (explain_absence(lock, found, reason))
+			give_up_at = MSEC_NEVER;
+		const msec now = guardian_clock();
 
-		if (!reason && (is_enforcing || lock->settings->expect > 1))
-			reason = is_enforcing ? enforced : no_keeper;
-		if (!reason)
-			reason = others = others ? others : sign_of_other_hosts(found);
-		if (!reason) {
-			if (host_config_membership(&lock->common.network) == HOST_PROBABLY_OUTSIDE)
-				warn("this lock covers this host only: %s", host_config_get()->problem);
-			return false;
-		}
-		if (others && guardian_clock() >= others_until)
-			fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", others);
-		if (lock->settings->try)
+		if (lock->settings->try || now >= give_up_at)
 			fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", reason);
-		if (!others && guardian_clock() >= lock->deadline)
+		if (now >= lock->deadline)
 			lock_fail_timeout();
-		if (!is_told)
+		if (!has_warned)
 			warn("still waiting: %s", reason);
-		is_told = true;
+		has_warned = true;
 		(void)poll(NULL, 0, (int)msec_min(LOOK_AGAIN, lock_time_left(lock)));
 	}
 	lock->are_listed = found == LOCK_SERVERS_LISTED;
-	return true;
 }
 
 void lock_check_usage(const struct common *common, int count, char **operand)
@@ -142,8 +106,6 @@ void lock_check_usage(const struct common *common, int count, char **operand)
 		usage_error("lock needs a name, and a command after '--': %s%s", usage, note);
 	if (operand[0][0] == '/' && common->behind < count)
 		usage_error("a lock has a name such as 'backup', not a path: %s", usage);
-	if (has_secret && fnmatch(FLOCK_ARGUMENT, common->network_name, FNM_EXTMATCH) == 0)
-		warn("the network secret looks like a lock file or an option%s; to confirm, set MOSAIK_NETWORK", note);
 	if (common->behind != count ||
 		!(strchr(operand[0], '/') ? program_path_is_executable(operand[0]) : program_path_search(operand[0], path)))
 		return;
@@ -161,6 +123,7 @@ int lock_run(const struct invocation *invocation)
 		.argv = options_command_words(common, invocation->count, invocation->operand, 0),
 		.deadline = is_bounded ? guardian_clock() + common->timeout : MSEC_NEVER,
 		.here = LOCAL_LOCK_NONE};
+	const msec give_up_at = common->has_timeout ? lock.deadline : guardian_clock() + SERVER_WAIT;
 	char name[NAME_SIZE], remembered[LOCK_SERVERS_SOURCE_SIZE];
 	struct texts found;
 	int status;
@@ -177,7 +140,8 @@ int lock_run(const struct invocation *invocation)
 		lock_server_list_forget(common);
 	lock_server_child_start(&lock);
 	lock_local_acquire(&lock);
-	status = find_keepers(&lock, &found) ? lock_remote_run(&lock) : lock_local_run(&lock);
+	await_servers(&lock, give_up_at, &found);
+	status = lock_remote_run(&lock);
 	lock_server_list_free(&found);
 	lock_server_child_stop();
 	return status;
@@ -189,22 +153,19 @@ int lock_free_run(const struct invocation *invocation)
 	char name[NAME_SIZE], remembered[LOCK_SERVERS_SOURCE_SIZE];
 	struct texts found;
 	enum lock_servers_found outcome;
-	char text[REASON_SIZE];
-	int status = EXIT_NO;
+	char reason[REASON_SIZE];
+	int status;
 
 	read_name(invocation, name, &lock);
 	refusal_require(&lock.common, ACCESS_WRITE, &LOCK_TARGET);
 	lock_server_list_source(&lock.common, remembered);
 	lock.remembered = remembered;
 	outcome = lock_server_list_find(&lock.common, &found);
-	const char *reason = has_servers(outcome) ? NULL : why_servers_may_exist(&lock.common, outcome, text);
-	if (reason)
+	if (!has_servers(outcome)) {
+		(void)explain_absence(&lock, outcome, reason);
 		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", reason);
-	if (has_servers(outcome))
-		status = lock_remote_declare_dead(&lock);
-	else
-		report("no-keeper", NULL,
-			"no lock server is known, and a lock on one host needs no declare-dead: the kernel releases it when its command ends");
+	}
+	status = lock_remote_declare_dead(&lock);
 	lock_server_list_free(&found);
 	return status;
 }

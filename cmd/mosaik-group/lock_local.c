@@ -15,9 +15,6 @@
 #include "cmd/shared/locks/lock_identity.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
-#include "io/os/bare_loop.h"
-#include "io/os/host.h"
-#include "io/runtime/runtime.h"
 
 /* The host lock is unusable. error: from local_lock_acquire; errno is set for ERROR_SYSTEM. */
 _Noreturn static void fail_local(const struct common *common, enum error error)
@@ -87,28 +84,6 @@ void lock_local_acquire(struct lock_request *lock)
 
 /* ---- running ---- */
 
-static void on_signal(void *self, int number)
-{
-	struct lease_supervisor *supervisor = self;
-
-	if (number == SIGUSR1)
-		return;                   /* a host lock has no statistics */
-	if (supervisor->forwarded != 0)
-		runtime_die_of(number);   /* the guardian stops the command */
-	supervisor->signal = number;
-	(void)lease_supervisor_turn(supervisor);
-}
-
-static uint64_t next_token(const struct lock_request *lock)
-{
-	uint64_t count;
-	enum error error = local_next_counter(&lock->common.network, (uint64_t)host_wall(), &count);
-
-	if (error != OK)
-		fail_local(&lock->common, error);
-	return count;
-}
-
 void lock_start_command(struct lock_request *lock, struct uv_loop_s *loop, uint64_t token, msec lease_until)
 {
 	char text[24];
@@ -120,29 +95,4 @@ void lock_start_command(struct lock_request *lock, struct uv_loop_s *loop, uint6
 
 	snprintf(text, sizeof text, "%" PRIu64, token);
 	lease_supervisor_start(&lock->command, loop, &options);
-}
-
-void lock_close_command(struct lock_request *lock)
-{
-	lease_supervisor_close(&lock->command);
-	if (lock->command.end.left_others)
-		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process "
-		     "that must outlive it",
-			lock->argv[0]);
-}
-
-int lock_local_run(struct lock_request *lock)
-{
-	if (lock->here.file < 0) {
-		errno = ENOSPC;
-		fail_local(&lock->common, ERROR_SYSTEM);
-	}
-	struct bare_loop *loop = bare_loop_open(on_signal, &lock->command);
-
-	lock_start_command(lock, bare_loop_of(loop), next_token(lock), MSEC_NEVER);
-	while (!lease_supervisor_turn(&lock->command))
-		bare_loop_wait(loop);
-	lock_close_command(lock);
-	bare_loop_close(loop);
-	return lock->command.end.status;
 }

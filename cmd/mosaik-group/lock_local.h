@@ -1,6 +1,6 @@
 /*
- * lock_local.h - the host lock: a kernel lock among the processes of one user. With lock servers, it is acquired first, so that
- * only one process per host contacts them while the others block.
+ * lock_local.h - the host lock: a kernel lock among the processes of one user. It is acquired first, so that only one of them
+ * contacts the lock servers while the others block. It does not grant the lock.
  */
 #ifndef GROUP_LOCK_LOCAL_H
 #define GROUP_LOCK_LOCAL_H
@@ -27,14 +27,10 @@ struct id lock_id(const struct group_settings *settings, const char *group, cons
 
 /* Blocks until the host lock is acquired. Exits on failure or timeout. */
 void lock_local_acquire(struct lock_request *lock);
-/* Runs the command without a lease. Returns the exit status. */
-int lock_local_run(struct lock_request *lock);
 
 msec lock_time_left(const struct lock_request *lock); /* until -W, at least 1; MSEC_NEVER without it */
 _Noreturn void lock_fail_timeout(void);
 /* Starts the command as lease_supervisor_start does, and hands the host lock over to its guardian. */
 void lock_start_command(struct lock_request *lock, struct uv_loop_s *loop, uint64_t token, msec lease_until);
-/* Closes the supervisor of a command that has ended. Warns if processes that it left behind were killed. */
-void lock_close_command(struct lock_request *lock);
 
 #endif

@@ -431,7 +431,7 @@ static void report_expired(const struct remote_lock *run)
 
 static void on_command_end(struct remote_lock *run, const struct guardian_end *last)
 {
-	lock_close_command(run->lock);
+	lease_supervisor_close(&run->lock->command);
 	if (last->lease_was_over && run->status != EXIT_LOST)
 		report_expired(run);
 	run->status = last->lease_was_over || run->status == EXIT_LOST ? EXIT_LOST : last->status;
@@ -519,7 +519,7 @@ int lock_remote_run(struct lock_request *lock)
 	if (is_running(&run) && remote_is_denied(run.remote)) {
 		report("lost", NULL, "the lock was lost: '%s' is stopped, because the servers refuse this host", lock->argv[0]);
 		lease_supervisor_run(&lock->command, run.remote, NULL, NULL); /* stops the command, which must not outlive us */
-		lock_close_command(lock);
+		lease_supervisor_close(&lock->command);
 	}
 	lock_quorum_close(run.quorum);
 	run.status = remote_free(run.remote, run.status);

@@ -132,7 +132,7 @@ static const struct group_row subcommands[] = {
 		wait_run, GROUP_ALONE, false},
 	{{"locks", "", "list the locks that are held",
 		.options = "expired columns",
-		.page = "List the locks that are held across hosts, with the holder's host, the fencing\n"
+		.page = "List the locks that are held, with the holder's host, the fencing\n"
 			"token and the number of waiters."},
 		locks_run, GROUP_NOT_NAMED, false},
 	{{"lock", "GROUP[/NAME] -- CMD...", "run CMD under a lock",
@@ -156,7 +156,7 @@ static const struct group_row subcommands[] = {
 };
 
 static const struct help_note notes[] = {
-	{NULL, "lock", "--expect", "with N of 2 or more, require a lock server"},
+	{NULL, "lock", "--expect", "with N of 2 or more, keep waiting for a lock server"},
 	{NULL, "lock", "--wait DUR", "with --try: wait up to DUR for the lock servers"},
 	{NULL, "lock", "--timeout DUR", "wait up to DUR for the lock (default: no limit)"},
 	{NULL, "recover", "--grace", "with --locks: the longest --grace of any holder"},

@@ -100,9 +100,10 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 		row 'mkdir d; echo 12345 >log' "mosaik-produce --data e --linger 0 --max-record 4 --on-long fail --file log --exclude '$pattern' \$s" \
 			65 "--exclude: '$pattern'" : ''
 	done
+	start_lock_server
 	row : 'mosaik-group lock -w 60 $s -- echo ran >out' 0 'use -W' out ran
 	row : 'mosaik-group lock -- nice echo ran >out' 0 "in the place of the lock's name" out ran
-	row : 'mosaik-group lock -n /var/lock/x $s -- echo ran >out' 0 'looks like a lock file' out ran
+	row : 'MOSAIK_PEERS= mosaik-group lock -n /var/lock/x $s --try -- echo ran >out' 69 'no lock server' out ''
 	row 'echo "tag eu, us" >conf' 'mosaik-bootstrap --config conf --check' 0 'the comma is part of the tag' : ''
 }
 

@@ -105,6 +105,7 @@ group() { "${checked[@]}" mosaik-group -q -w "$(scaled 10)" -W "$(scaled 20)" "$
 }
 
 @test "a lock, to the end of CMD and to a signal" {
+	start_lock_server
 	run -3 "${checked[@]}" mosaik-group -q lock l -- sh -c 'exit 3'
 	background "${checked[@]}" mosaik-group -q lock l -- sh -c 'touch held; read -r line' <>silence
 	holder=$pid

@@ -48,7 +48,8 @@ no_zombie() { ! ps --ppid "$1" -o stat= | grep -q Z; }
 }
 
 @test "a lock's command under process 1 ends with its own status" {
-	STATUS=7 run -7 unshare -pf --mount-proc --kill-child mosaik-group -q lock l -- ./leaves-somebody </dev/null 3>&- 4>&-
+	start_lock_server
+	STATUS=7 run -7 unshare -pf --mount-proc --kill-child mosaik-group -q lock l --grace 0.1 -- ./leaves-somebody </dev/null 3>&- 4>&-
 }
 
 @test "a node under process 1 waits itself for those who judge its stores" {

@@ -41,6 +41,7 @@ crash() {
 
 @test "commands keep the caller's limit for core dumps" {
 	[ -z "$SANITIZED" ] || skip "sanitizers change the limit"
+	start_lock_server
 	ulimit -S -c 2048
 	[ "$(mosaik group -q lock job -- bash -c 'ulimit -c')" = 2048 ]
 	ready_before mosaik consume -q -c 1 logs -- bash -c 'ulimit -c >limit'

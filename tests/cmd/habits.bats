@@ -90,6 +90,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises --try group lock -n backup ./job
 	advises 'not a path' group lock /run/backup.lock -- touch ran
 	[ ! -e ran ]
+	start_lock_server
 	run -0 mosaik-group lock -w 1 backup -- true
 	[[ $output == *'use -W'* ]]
 	run -0 mosaik-group lock -W 0 backup -- true
@@ -507,17 +508,6 @@ positions_work() { # REWIND_COMMAND...
 	eventually finds_nothing
 	mosaik-produce --data d --enqueue -m one s
 	eventually mosaik-consume --idle 0 s
-}
-
-@test "lock warns of a network secret that looks like an option of flock" {
-	for options in -nx '-n -x' -nw5 '-n --try'; do
-		run -0 sh -c "mosaik-group lock $options cron -- true"
-		[[ $output == *'or an option'*--try* ]]
-	done
-	for lock in 'mosaik-group lock -n sox' 'mosaik-group lock -n 2024' 'MOSAIK_NETWORK=x mosaik-group lock'; do
-		run -0 sh -c "$lock cron -- true"
-		[[ $output != *'or an option'* ]]
-	done
 }
 
 @test "a loop that would skip its job is refused" {

@@ -215,6 +215,15 @@ free_address() {
 	return 1
 }
 
+# start_lock_server: a daemon that grants locks after a pause of about 6 s. Exports its address as MOSAIK_PEERS.
+start_lock_server() {
+	local address
+	address=$(free_address)
+	ready mosaik-bootstrap -q --expect 1 -b "$address" >/dev/null
+	export MOSAIK_PEERS=$address
+	mosaik-group lock first -W "$(scaled 60)" -- true
+}
+
 now_ms() { date +%s%3N; }
 # Only for a test whose subject is a timer.
 has_passed() { (($(now_ms) > $1)); } # TIME_MS

@@ -67,9 +67,8 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	echo "network-file $PWD/missing" >conf
 	run -64 mosaik-catalog peers
 	[[ $output == *"no network given"*"'$PWD/missing' of '$PWD/conf': No such file"* ]]
-	run -69 mosaik-group --network-file net lock backup -- true
-	echo "peer $other" >conf
-	for file in conf missing; do MOSAIK_HOST_CONFIG=$file run -69 mosaik-group --network-file net lock backup -- true; done
+	run -69 mosaik-group --network-file net lock backup --try -- true
+	[[ $output == *"no lock server is known"*"'$PWD/missing' of '$PWD/conf': No such file"* ]]
 	printf '%s\n' "network-file $PWD/net" "bind $own" "peer $other # comment" >conf
 	run -69 mosaik-catalog peers
 	[[ $output == *"the peer in line 3 is invalid"* ]]
@@ -112,9 +111,8 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 		[[ $output == *"error[no-keeper]: '$PWD/conf' names this network"* ]]
 	done
 	run -69 mosaik-group declare-dead backup
-	run -0 mosaik-group -n another lock backup -- true
-	[ "$output" = "" ]
-	MOSAIK_HOST_CONFIG=$BATS_TEST_DIRNAME/../../cmd/package/mosaik.conf mosaik-group --network-file net lock backup -- true
+	run -124 mosaik-group lock backup -W 0.5 -- touch ran
+	run -69 mosaik-group -n another lock backup -W 0.5 -- touch ran
 	background mosaik-group lock backup -- touch ran 2>lock.err
 	eventually grep -q 'still waiting' lock.err
 	[ ! -e ran ]
@@ -148,11 +146,12 @@ outsider() {
 		exec env -u MOSAIK_HOST_CONFIG XDG_STATE_HOME="$PWD/own" setpriv --bounding-set=-all --inh-caps=-all "$@"' - "$@"
 }
 
-@test "a user who cannot read the file gets a local lock only outside the service's network" {
+@test "a user who cannot read the file bootstraps a lock group only outside the service's network" {
 	mkdir -p etc/mosaik state
 	install -m 0 conf etc/mosaik/mosaik.conf
 	outsider true || skip "needs user and mount namespaces"
-	lock_in() { outsider mosaik-group -n "$1" lock backup -- true; }
+	lock_in() { outsider mosaik-group -n "$1" lock backup --no-local --expect 1 -b "$(free_address)" "${2:---try}" -- true; }
+	is_granted_in() { lock_in "$1" --timeout="$(scaled 60)"; }
 	postinst() {
 		chmod 600 etc/mosaik/mosaik.conf
 		sed "/adduser --\|chown/d; s,/etc/,etc/,g" "$BATS_TEST_DIRNAME/../../cmd/package/debian/mosaik.postinst" | sh -s configure 0.3
@@ -165,11 +164,9 @@ outsider() {
 	touch -d 2026-01-01 etc/mosaik/mosaik.conf # an edit
 	run -69 lock_in another
 	postinst
-	run -0 lock_in another
-	[[ $output == *"covers this host only: cannot read '/etc/mosaik/mosaik.conf'"* ]]
+	is_granted_in another
 	touch etc/mosaik/network
 	run -69 lock_in sample
-	[[ $output == *"error[no-keeper]"*"Permission denied"* ]]
 
 	echo sample >net
 	umask 077
@@ -180,15 +177,12 @@ outsider() {
 	[ "$(stat -c %a state/mosaik/.network-hash)" = 644 ]
 	cmp state/mosaik/.network-hash "$BATS_TEST_DIRNAME/../stores/network-hash-1"
 	run -69 lock_in sample
-	run -0 lock_in another
-	[ "$output" = "" ]
+	is_granted_in another
 	rm -f etc/mosaik/mosaik.conf
 	run -69 lock_in sample
 	for text in '' 'network "sample"'; do
 		printf %s "$text" >etc/mosaik/mosaik.conf
 		run -69 lock_in sample
-		[[ $output == *"no longer names the network"* ]]
-		lock_in another
 	done
 }
 
@@ -241,7 +235,7 @@ outsider() {
 	grep 'belongs to another user' daemon.err
 }
 
-@test "a full runtime directory prevents only a lock without servers" {
+@test "a full runtime directory does not prevent a lock" {
 	mkdir full
 	with_full() { # MOUNT_OPTION OPTION...
 		MOSAIK_RUNTIME_DIR=$PWD/full/run unshare -rm sh -c \
@@ -251,6 +245,5 @@ outsider() {
 	start_other
 	for inodes in 2 100; do
 		with_full nr_inodes=$inodes -p "$other" -W "$(scaled 60)"
-		run -71 with_full nr_inodes=$inodes -n another
 	done
 }

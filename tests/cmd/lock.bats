@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-group lock between hosts: keepers decide, and whoever is silent is waited for. A host here is a runtime folder of its own.
-# lock_here.bats has the lock of one host alone; tests/soak/locks does more of this.
+# lock_here.bats has the clients of one host; tests/soak/locks does more of this.
 # tests/run: long
 load helper
 
@@ -142,9 +142,10 @@ no_overlap() {
 	peers='' on a run -69 mosaik-group lock l --try -- touch ran
 	[[ "$output" == *"tried ${peers% *}"*", from $PWD/hosts/a/"*"/keepers"* ]]
 	[ ! -e ran ]
-	peers='' on b run -0 mosaik-group lock l --try -- true      # nobody told this host of them
-	peers='' on a run -0 mosaik-group lock l --try --forget-keepers -- true
-	peers='' on a run -0 mosaik-group lock l --try -- true
+	for option in --forget-keepers -q; do
+		peers='' on a run -69 mosaik-group lock l --try "$option" -- true
+		[[ $output == *"no lock server is known"* ]]
+	done
 }
 
 @test "of three keepers one may be down; of two that are down the holder hears, and nobody else gets the lock" {

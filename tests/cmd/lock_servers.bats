@@ -228,16 +228,14 @@ answers_try() { # sets $tried
 	eventually eval 'on hub mosaik-group lock other --try -- true 2>&1 | grep -q "grant no lock for about 40 s"'
 }
 
-@test "a lock needs a server once the catalog shows other hosts, and a silent server of this host blocks it" {
-	at=$(free_address)
-	on a ready mosaik-consume -b "$at" --name a logs >/dev/null 2>a.err
-	on a run -0 mosaik-group lock l -- true
-	[ -z "$output" ]
-	on b ready mosaik-consume -p "$at" --name b logs >/dev/null 2>b.err
-	eventually eval 'on a mosaik-group lock l --try -- true 2>&1 | grep -q "other hosts, but no lock server"'
-	on a run -69 mosaik-group lock l -W 1 -- touch ran
+@test "a lock needs a server, and a silent server of this host blocks it" {
 	on a run -69 mosaik-group lock l -- touch ran
-	[[ $output == *'error[no-keeper]'*'flock(1)'* ]]
+	[[ $output == *'error[no-keeper]'*"'mosaik bootstrap'"*' -p'*'flock(1)'* ]]
+	on a ready mosaik-consume logs >/dev/null 2>a.err
+	on a run -69 mosaik-group lock l -W 1 -- touch ran
+	on a run -69 mosaik-group lock l --try -- touch ran
+	on a run -69 mosaik-group declare-dead l
+	on a run -124 mosaik-group lock l --expect 3 -W 0.5 -- touch ran
 	server hub
 	kill -STOP "$pid_hub"
 	on hub run -124 mosaik-group lock l -W 1 -- touch ran

@@ -126,18 +126,7 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 	[[ $output == *"certificate is revoked"*"mosaik node remove"* ]]
 }
 
-@test "a lock covers one host only in permissive mode" {
-	run -69 on laptop mosaik-group lock g --try -- touch ran
-	[[ $output == *"needs a lock server"* ]]
-	run -124 on laptop mosaik-group lock g -W 100ms -- touch ran
-	[ ! -e ran ]
-	mosaik-access init permissive
-	mosaik-access issue permissive tablet --allow all >tablet.host
-	on tablet mosaik-group lock g --try -- touch ran
-	[ -e ran ]
-}
-
-@test "a lock does not fall back to its host while the daemon is refused, or reaches no peer" {
+@test "no lock is granted while the daemon is refused, or reaches no peer" {
 	mosaik-access issue ca web2 --allow write:locks/all >web2.host
 	on web2 ready mosaik-bootstrap -p "$address" >/dev/null 2>web2.err
 	run -69 on web2 mosaik-group lock g --try -- touch ran

@@ -91,10 +91,11 @@ confined() {
 
 @test "a command that cannot be started for want of processes: 125 and a sentence" {
 	[ "$(id -u)" = 0 ] || skip "root alone can become another user"
+	start_lock_server
 	install -d -m 700 -o 64321 its     # a lock needs a folder of its user's
 	export MOSAIK_RUNTIME_DIR=$PWD/its
 	for count in 1 2; do
-		confined "$count" mosaik-group lock l --try --no-local -- true
+		confined "$count" mosaik-group lock "l$count" -W "$(scaled 60)" --no-local -- true
 		[ "$exit_status" = 125 ]
 		grep -q "cannot run 'true': Resource temporarily unavailable" err
 	done

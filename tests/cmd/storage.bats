@@ -198,5 +198,6 @@ make_refusals() {
 	filled
 	ready env --ignore-signal=CHLD mosaik-map -q --lan serve bank --data d </dev/null
 	[ "$(mosaik-map get bank alice -w "$(scaled 10)")" = 17 ]
-	run -3 timeout "$(scaled 20)" env --ignore-signal=CHLD mosaik-group lock alone --try -- sh -c 'exit 3'
+	start_lock_server
+	run -3 timeout "$(scaled 20)" env --ignore-signal=CHLD mosaik-group lock alone -- sh -c 'exit 3'
 }

@@ -45,6 +45,7 @@ copy_units() {
 }
 
 @test "commands do not inherit NOTIFY_SOCKET" {
+	start_lock_server
 	export NOTIFY_SOCKET=$PWD/notify
 	mosaik-group lock name -- env >locked
 	background mosaik-produce -m record logs

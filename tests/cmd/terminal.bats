@@ -41,7 +41,19 @@ stop_and_go_on() { # COMMAND...: that wraps another
 }
 
 @test "Ctrl-Z stops a locker with its command, fg takes both up again" {
+	start_lock_server
 	stop_and_go_on mosaik-group lock b --
+}
+
+@test "Ctrl-C stops the processes that a lock's command has left, and the status is an error" {
+	start_lock_server
+	sit_down
+	keys "mosaik-group lock b --grace 1h -- sh -c 'tail -f /dev/null & echo \$\$ >child'; echo it ended with \$?\n"
+	eventually test -s child
+	has_left_foreground() { [ "$(ps -o tpgid= -p "$(pgrep -g "$(cat child)" tail)")" -ne "$(cat child)" ]; }
+	eventually has_left_foreground
+	keys '\x03'
+	shows 'it ended with 125'
 }
 
 @test "a command in the background that reads the terminal stops the job; fg brings it to the front" {
@@ -56,9 +68,7 @@ stop_and_go_on() { # COMMAND...: that wraps another
 }
 
 @test "a locker that stays stopped loses the lock that keepers gave it, and its command ends" {
-	ready mosaik-bootstrap -q -b "$(free_address)" >keeper
-	MOSAIK_PEERS=$(cat keeper)
-	export MOSAIK_PEERS
+	start_lock_server
 	sit_down
 	keys "mosaik-group lock b -- sh -c 'echo \$\$ >child; exec tail -f /dev/null'\n"
 	eventually test -s child

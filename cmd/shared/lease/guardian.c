@@ -23,20 +23,30 @@
 #include "io/os/terminal.h"
 
 #define DEAD_WITHIN 10000   /* msec after SIGKILL; any process still in the group by then is an unreaped zombie */
-#define KILL_INTERVAL 50    /* msec between SIGKILLs for descendants that have left the group */
+#define KILL_INTERVAL 50    /* msec between checks for processes whose exit or setsid(2) sends us no SIGCHLD */
 #define OWN_FD_MAX 1024     /* the descriptors that this program opens have low numbers */
+#define LEFTOVER_ADVICE "so their output may be incomplete; wait for them in the command, or start them with setsid(1)"
+
+/* The processes that remain after the command has exited under its lease. */
+enum leftovers {
+	LEFTOVERS_NONE,
+	LEFTOVERS_LINGER, /* they may still end by themselves */
+	LEFTOVERS_AWAIT_VERDICT, /* the command's success was reported, and the caller spares or ends them */
+	LEFTOVERS_STOPPED
+};
 
 struct guard {
 	const struct guardian_options *options;
 	pid_t command;
+	pid_t caller_group;
 	msec lease_until;
 	msec kill_at;          /* when to send SIGKILL; MSEC_NEVER: not scheduled */
 	msec killed_at;        /* 0: it was not killed */
 	bool lease_was_over;
 	bool has_ended;        /* the command has exited; other processes of its group may remain */
-	bool left_others;
+	enum leftovers leftovers;
+	msec linger_until;     /* for LEFTOVERS_LINGER */
 	int stop_signal;       /* the last signal of the caller that asked the command to end; 0: none */
-	bool awaits_verdict;   /* the command succeeded and its end was reported; the rest of its group still runs */
 	bool is_spared;
 	bool cannot_end;       /* the command runs as another user */
 	bool has_warned;       /* that error was printed */
@@ -171,13 +181,15 @@ static void end_group(struct guard *guard, msec now)
 /* Returns whether the group has been sent SIGTERM. */
 static bool is_ending(const struct guard *guard)
 {
-	return guard->lease_was_over || guard->left_others;
+	return guard->lease_was_over || guard->leftovers == LEFTOVERS_STOPPED;
 }
 
 static void expire_lease(struct guard *guard, msec now)
 {
 	if (is_ending(guard))
 		return;
+	if (guard->leftovers == LEFTOVERS_LINGER && guard->status == 0)
+		guard->status = 128 + SIGTERM;
 	guard->lease_was_over = true;
 	end_group(guard, now);
 }
@@ -187,6 +199,26 @@ static void kill_group(struct guard *guard, msec now)
 	guard->killed_at = now;
 	guard->kill_at = MSEC_NEVER;
 	send_signal(guard, SIGKILL);
+}
+
+/* They may have been writing the command's output, so its success no longer counts. */
+static void stop_leftovers(struct guard *guard, msec now)
+{
+	const char *name = guard->options->argv[0];
+
+	guard->leftovers = LEFTOVERS_STOPPED;
+	end_group(guard, now);
+	if (guard->status == 0) {
+		guard->status = EXIT_WRAPPER;
+		report("command", NULL, "'%s' has exited, but its remaining processes had to be stopped, " LEFTOVER_ADVICE, name);
+	} else if (guard->options->host_lock) {
+		warn("'%s' has failed, and its remaining processes had to be stopped, " LEFTOVER_ADVICE, name);
+	}
+}
+
+static bool is_lingering(const struct guard *guard)
+{
+	return guard->leftovers == LEFTOVERS_LINGER && !guard->lease_was_over;
 }
 
 static void read_order(struct guard *guard, msec now)
@@ -203,11 +235,14 @@ static void read_order(struct guard *guard, msec now)
 	}
 	if (order.lease_until != 0 && now < guard->lease_until)
 		guard->lease_until = order.lease_until; /* a late renewal does not revive the lease */
-	(void)group_exists(guard);
-	if (order.signal != 0)
-		send_signal(guard, order.signal);
-	if (order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP)
+	const bool stops = order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP;
+
+	if (stops)
 		guard->stop_signal = order.signal;
+	if (group_exists(guard) && stops && is_lingering(guard))
+		stop_leftovers(guard, now);
+	else if (order.signal != 0)
+		send_signal(guard, order.signal);
 	guard->is_spared |= order.spares && !is_ending(guard);
 }
 
@@ -258,6 +293,8 @@ static msec next_step(const struct guard *guard, msec now)
 {
 	if (guard->killed_at != 0)
 		return now < guard->killed_at + DEAD_WITHIN ? now + KILL_INTERVAL : MSEC_NEVER;
+	if (is_lingering(guard))
+		return msec_min(now + KILL_INTERVAL, guard->lease_until);
 	return is_ending(guard) ? guard->kill_at : guard->lease_until;
 }
 
@@ -278,18 +315,25 @@ static void wait_for_events(struct guard *guard, msec due)
 		read_order(guard, guardian_clock());
 }
 
-/* The command has exited under its lease, but its group is not empty. */
+/* The command has exited under its lease, but its group is not empty. A failed job is retried, so its output is not awaited. */
 static void handle_leftovers(struct guard *guard, msec now)
 {
-	if (guard->options->may_spare && guard->status == 0) {
-		guard->awaits_verdict = true;
+	const struct guardian_options *options = guard->options;
+	const bool has_failed_job = guard->status != 0 && (options->input || options->pipes);
+
+	if (options->may_spare && guard->status == 0) {
+		guard->leftovers = LEFTOVERS_AWAIT_VERDICT;
 		send_report(guard,
 			&(struct guardian_report){.event = GUARDIAN_ENDED,
 				.end.reading = guard->options->input ? child_input_reading(STDIN_FILENO) : CHILD_READ_ALL});
-		return;
+	} else if (has_failed_job || guard->status > 128) {
+		stop_leftovers(guard, now);
+	} else {
+		guard->leftovers = LEFTOVERS_LINGER;
+		guard->linger_until = msec_after(now, options->grace);
+		if (guard->shares_terminal) /* Ctrl-C must reach the caller, or it would kill them unnoticed */
+			terminal_return(guard->command, guard->caller_group);
 	}
-	guard->left_others = true;
-	end_group(guard, now);
 }
 
 /* Returns when the command's group is empty or spared. */
@@ -298,8 +342,10 @@ static void guard_command(struct guard *guard)
 	msec now = guardian_clock();
 
 	while (!guard->has_ended || (!guard->is_spared && must_await_group(guard, now))) {
-		if (guard->has_ended && !is_ending(guard) && !guard->awaits_verdict) {
+		if (guard->has_ended && !is_ending(guard) && guard->leftovers == LEFTOVERS_NONE) {
 			handle_leftovers(guard, now);
+		} else if (is_lingering(guard) && now >= guard->linger_until) {
+			stop_leftovers(guard, now);
 		} else if (now >= guard->kill_at) {
 			kill_group(guard, now);
 		} else if (now >= guard->lease_until && !is_ending(guard)) {
@@ -379,12 +425,12 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 {
 	struct guard guard = {.options = options,
 		.lease_until = options->lease_until,
+		.caller_group = getpgrp(),
 		.kill_at = MSEC_NEVER,
 		.shares_terminal = !options->input && !options->pipes && isatty(STDIN_FILENO),
 		.orders = orders,
 		.reports = reports};
 	bool is_foreground = guard.shares_terminal && terminal_is_ours();
-	pid_t job = getpgrp();
 	struct guardian_report report = {.event = GUARDIAN_ENDED};
 
 	setpgid(0, 0);
@@ -394,14 +440,13 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 		arm_kill_switch(&guard, 0);
 		report.end = (struct guardian_end){.status = guard.status,
 			.lease_was_over = guard.lease_was_over,
-			.reading = options->input ? child_input_reading(STDIN_FILENO) : CHILD_READ_ALL,
-			.left_others = guard.left_others};
+			.reading = options->input ? child_input_reading(STDIN_FILENO) : CHILD_READ_ALL};
 	}
 	if (options->host_lock)
 		local_lock_release(options->host_lock);
 	if (guard.shares_terminal && guard.command > 0)
-		terminal_return(guard.command, job);
-	if (!guard.awaits_verdict)
+		terminal_return(guard.command, guard.caller_group);
+	if (guard.leftovers != LEFTOVERS_AWAIT_VERDICT)
 		send_report(&guard, &report);
 	_exit(0);
 }

@@ -3,7 +3,8 @@
  *
  * The calling process may be stopped, hang or be killed. So a separate small process, the guardian, starts the command in a new
  * process group and enforces the lease by itself. When the lease expires or the caller dies, the guardian sends SIGTERM to the
- * group, and SIGKILL after the grace period. When the command exits, the rest of its group is ended in the same way.
+ * group, and SIGKILL after the grace period. When the command exits, the rest of its group has one grace period to end by
+ * itself, unless a signal ended the command or its job has failed. It is then ended in the same way, and status 0 becomes 125.
  * Descendants that have left the group (descendants.h) count as part of it after a signal or once the lease has expired, and
  * always with `may_spare` or `pipes`. If the guardian is killed, the kernel kills the group, but not those descendants.
  *
@@ -34,7 +35,7 @@ struct guardian_options {            /* pointers are borrowed */
 	const int *output;           /* with `input`: a descriptor for its stdout; NULL: it inherits ours */
 	const int *pipes;            /* instead of `input`: two descriptors for its stdin and stdout; may be NULL */
 	msec lease_until;            /* by guardian_clock; MSEC_NEVER: the lease needs no renewal */
-	msec grace;                  /* from SIGTERM to SIGKILL */
+	msec grace;                  /* from SIGTERM to SIGKILL, and from the command's exit to SIGTERM */
 	/* SIGKILL comes at lease_until + grace at the latest, even if SIGTERM was late because the host was suspended. */
 	bool has_strict_grace;
 	/*
@@ -51,7 +52,6 @@ struct guardian_end {
 	int status;                  /* of the command: 0 to 255, or 128 + signal; 125 to 127 if it was not started */
 	bool was_not_started;
 	bool lease_was_over;         /* the command was ended, or not started, for that reason */
-	bool left_others;            /* other processes of its group outlived the command, and were ended */
 	enum child_reading reading;
 	bool unknown;                /* the guardian died, so the status is unknown; the group was sent SIGKILL */
 };

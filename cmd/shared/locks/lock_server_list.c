@@ -190,46 +190,6 @@ bool lock_server_list_renew(const struct common *common, const struct client_sta
 	return has_permanent;
 }
 
-static bool seems_remote(const struct card *card, const struct address *own, size_t count)
-{
-	char host[ENTRY_HOST_MAX + 1] = "";
-
-	for (size_t i = 0; i < card->address_count; i++)
-		if (!is_ours(&card->address[i], own, count))
-			return true;
-	return card->host && gethostname(host, ENTRY_HOST_MAX) == 0 && strcmp(card->host, host) != 0;
-}
-
-static bool is_in_rendezvous(const struct id *peer, const struct dial *local, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (id_equal(&local[i].peer, peer))
-			return true;
-	return false;
-}
-
-/* A local node may list a relay or have a --name, so the local rendezvous directory decides. */
-static bool has_other_hosts(const struct common *common, const struct catalog *catalog)
-{
-	struct dial *local = NULL;
-	struct address own[OWN_ADDRESSES_MAX];
-	size_t owned = own_addresses(own), locals = 0, at = 0;
-	const struct catalog_peer *peer;
-	bool has_others = false;
-
-	while (!has_others && (peer = catalog_next(catalog, &at)) != NULL) {
-		if (!seems_remote(&peer->entry->card, own, owned))
-			continue;
-		if (!local) {
-			local = memory_new(catalog->live * sizeof *local);
-			locals = local_find(&common->network, NULL, local, catalog->live);
-		}
-		has_others = !is_in_rendezvous(&peer->entry->card.peer, local, locals);
-	}
-	memory_free(local);
-	return has_others;
-}
-
 /* A peer without serve:locks/all cannot be in the lock group, so it must not count. Returns how many were removed. */
 static size_t remove_barred(struct catalog_client *guest, struct texts *servers)
 {
@@ -307,9 +267,7 @@ static enum lock_servers_found read_catalog(const struct common *common, struct 
 		report(error_name(cut_off), NULL, "a node of this host cannot see the lock servers: its peer %s",
 			error_text(cut_off));
 	guest->is_refused |= barred > 0 || error_refuses_us(cut_off);
-	if (cut_off != OK)
-		return LOCK_SERVERS_UNREACHABLE;
-	return has_other_hosts(common, catalog) ? LOCK_SERVERS_NONE_FOR_HOSTS : LOCK_SERVERS_NONE;
+	return cut_off != OK ? LOCK_SERVERS_UNREACHABLE : LOCK_SERVERS_NONE;
 }
 
 /* The host's daemon answers first. It may be cut off from peers that this command can reach. */
@@ -330,7 +288,7 @@ static enum lock_servers_found query_catalog(const struct common *common, struct
 	struct dial dial;
 	bool has_service = !common->no_local && host_service_token(&common->network, token);
 	bool has_nodes = !common->no_local && local_find(&common->network, NULL, &dial, 1) > 0;
-	enum lock_servers_found found = common->ways != 0 ? LOCK_SERVERS_NONE_DISCOVERED : LOCK_SERVERS_NONE;
+	enum lock_servers_found found = LOCK_SERVERS_NONE;
 
 	if (!has_service && !has_nodes && common->ways == 0 && options_contacts(common).count == 0)
 		return LOCK_SERVERS_NONE;
@@ -342,8 +300,7 @@ static enum lock_servers_found query_catalog(const struct common *common, struct
 		found = LOCK_SERVERS_UNREACHABLE;
 	(void)catalog_client_close(&guest, EXIT_YES);
 	if (guest.is_refused)
-		catalog_client_fail(&guest,
-			EXIT_REFUSED); /* the lock servers may be hidden from us, so the kernel must not decide */
+		catalog_client_fail(&guest, EXIT_REFUSED);
 	if (found != LOCK_SERVERS_LISTED && has_nodes && local_leader(&common->network, LOCAL_LOCKS, &dial))
 		return LOCK_SERVERS_UNREACHABLE;
 	return found;

@@ -13,9 +13,7 @@ enum lock_servers_found {
 	LOCK_SERVERS_NAMED,            /* by -p, or remembered */
 	LOCK_SERVERS_LISTED,           /* in the catalog */
 	LOCK_SERVERS_UNREACHABLE,      /* a node that is or may be a lock server does not answer */
-	LOCK_SERVERS_NONE,             /* only the host lock applies */
-	LOCK_SERVERS_NONE_FOR_HOSTS,   /* none, although the network has other hosts */
-	LOCK_SERVERS_NONE_DISCOVERED   /* none, because --discover found no node */
+	LOCK_SERVERS_NONE
 };
 
 /* For NAMED and LISTED, puts the servers into common->peers, which borrows them from *found. */

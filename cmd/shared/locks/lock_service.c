@@ -353,8 +353,7 @@ static bool may_bootstrap(const struct lock_service *lock_service, const struct 
 
 	if ((!how && lock_service->session->is_daemon) || (common->peers.count > 0 && lock_service->expect > 1))
 		return true;
-	enum host_membership membership = host_config_membership(&common->network);
-	return membership == HOST_OUTSIDE || membership == HOST_PROBABLY_OUTSIDE;
+	return host_config_membership(&common->network) == HOST_OUTSIDE;
 }
 
 static struct participant_options options_of(struct lock_service *lock_service)

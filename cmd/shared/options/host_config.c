@@ -247,14 +247,7 @@ enum host_membership host_config_membership(const struct id *network)
 		return HOST_OUTSIDE;
 	if (config->state != HOST_CONFIG_UNREADABLE || !is_packaged || !is_fresh_install())
 		return HOST_HIDDEN_MEMBER;
-	return HOST_PROBABLY_OUTSIDE;
-}
-
-const char *host_config_why_hidden(void)
-{
-	const char *problem = host_config_get()->problem;
-
-	return *problem ? problem : "'" PACKAGED_CONFIG "' no longer names the network in '" PACKAGED_STATE "/" HASH_NAME "'";
+	return HOST_OUTSIDE;
 }
 
 static int make_public(int fd, const void *context)

@@ -33,8 +33,7 @@ struct host_config {
 
 /* Whether this host is set up for a network. */
 enum host_membership {
-	HOST_OUTSIDE,
-	HOST_PROBABLY_OUTSIDE, /* the file is unreadable, but nothing shows that a service was set up */
+	HOST_OUTSIDE, /* also if the file is unreadable, but nothing shows that a service was set up */
 	HOST_MEMBER,
 	HOST_HIDDEN_MEMBER /* a service is set up for this network or an unknown one, but its file is of no use to us */
 };
@@ -44,8 +43,6 @@ const char *host_config_path(void);
 /* Reads the file at the first call, and prints nothing. The result is valid until the process exits. */
 const struct host_config *host_config_get(void);
 enum host_membership host_config_membership(const struct id *network);
-/* For HOST_HIDDEN_MEMBER: why the file is of no use. The text is static. */
-const char *host_config_why_hidden(void);
 
 /* For the service: stores a hash of its network that all users can read, and that survives a reboot. Warns on failure. */
 void host_config_record(const struct id *network);

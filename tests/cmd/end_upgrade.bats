@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-node end-upgrade, on the data of versions 0.4 to 0.7. tests/soak/upgrade runs the previous version itself.
+# mosaik-node end-upgrade, on the data of versions 0.4 to 0.8. tests/soak/upgrade runs the previous version itself.
 # tests/run: sanitized
 load helper
 
@@ -113,30 +113,35 @@ has_features_of_0_6_and_waits() { # DIRECTORY
 	has_features_of_0_6_and_waits open
 }
 
-@test "a cluster that 0.7 created keeps its features, and waits for the command" {
-	sample 4
-	has_features_of_0_6_and_waits closed
+has_features_of_0_8_and_waits() { # DIRECTORY
+	daemon "$1"
+	has_content
+	mosaik-map incr m counter
+	mosaik-map edit m --quota 32M
+	mosaik-pqueue pause q
+	mosaik-stream create-group r g --backoff 1s
+	mosaik-stream pause r g
+	eventually reminds_of 9
+	[ "$(states -k key)" = '9 ended' ]
 }
 
-@test "a consumer group has the operations of 0.7 before the command, and all after it" {
+@test "a cluster that skipped the command in 0.8 has the features of 0.8, and waits for the command" {
 	sample 4
-	daemon closed
-	mosaik-consume --as g --attempts 1 -c 1 -q r -- false || :
-	has_failed() { [ "$(mosaik-stream groups r g -o failed)" = "$1" ]; }
-	eventually has_failed 1
-	run -76 mosaik-stream pause r g
-	run -76 mosaik-stream retry r g --now
-	run -76 mosaik-stream edit r --as g --attempts 3
-	mosaik-stream retry r g
-	run -1 mosaik-stream dismiss r g
-	mosaik-stream rewind r g end
-	[ "$(mosaik-stream groups r g -o backlog)" = 0 ]
-	mosaik-node end-upgrade || [ $? -eq 77 ] # the set has a key
-	mosaik-stream pause r g
+	has_features_of_0_8_and_waits closed
+}
+
+@test "a cluster whose upgrade to 0.8 was ended keeps its features, and waits for the command again" {
+	sample 4
+	has_features_of_0_8_and_waits open
+}
+
+@test "a cluster that 0.8 created keeps its features, and waits for the command" {
+	sample 5
+	has_features_of_0_8_and_waits closed
 }
 
 @test "data with an open gate in its log or snapshot opens" {
-	sample 4
+	sample 5
 	daemon open
 	[ "$(states -k key)" = '9 unchanged' ]
 	has_content

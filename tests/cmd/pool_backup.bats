@@ -77,16 +77,15 @@ create_varied() { # NUMBER
 	[ "$(mosaik pqueue info jobs -o capacity)" = 4 ]
 }
 
-@test "until the upgrade has ended, a new store has its saved quota and its founding capacity" {
+@test "in the pool of an old version, a new store has its saved quota and capacity" {
 	use_sample_network stored
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-7.tar.gz" --no-same-owner
 	cp "$BATS_TEST_DIRNAME/../stores/backup-3.mosaik" file
 	start h1
 	mosaik backup restore file conf --into copy --create
 	[ "$(mosaik map info copy -o entries,quota | xargs)" = '1 1048576' ]
-	run -0 mosaik backup restore file jobs --into copy --create
-	[[ $output = *"until the upgrade has ended; run 'mosaik pqueue edit copy --capacity 2' then"* ]]
-	[ "$(mosaik pqueue info copy -o entries,capacity | xargs)" = '3 5' ]
+	mosaik backup restore file jobs --into copy --create
+	[ "$(mosaik pqueue info copy -o entries,capacity | xargs)" = '3 2' ]
 }
 
 @test "restore --create replaces a destroyed store that a crashed host still lists" {

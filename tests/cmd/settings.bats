@@ -275,19 +275,14 @@ is_restored() { shows "$1" "$2" "$2" "${edited:-$shown}"; }
 	shows stream s keep '7d 1G'
 }
 
-@test "before the end of an upgrade, info and a new retention work, and other edits exit with status 76" {
+@test "the stores of an old version can be edited before the end of the upgrade" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-1.tar.gz"
 	use_sample_network stored
 	ready mosaik-bootstrap --data closed --config conf >/dev/null 2>daemon.err
 	shows map m timing lan
-	run -76 --separate-stderr mosaik map edit m --quota 1M
-	[[ $stderr == *end-upgrade* ]]
-	shows stream r keep all
-	run -76 mosaik stream edit r --keep 7d --attempts 2
 	shows stream r keep all
 	mosaik stream edit r --keep 7d
 	shows stream r keep 7d
-	eventually mosaik node end-upgrade -k key
 	mosaik map edit m --quota 1M
 	shows map m quota 1048576
 }

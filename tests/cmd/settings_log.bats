@@ -88,17 +88,14 @@ survives_lower_limit() {
 	has_lines 2 tried
 }
 
-@test "a store of 0.7 is scaled in the registry until end-upgrade, and then keeps that number in its log" {
+@test "a store of 0.7 keeps the number of its replicas in its log" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-7.tar.gz" --no-same-owner
 	use_sample_network stored
 	start h1
 	start h2
 	start h3
 	eventually mosaik map scale conf --replicas 3
-	run -76 mosaik map edit conf --replicas 1 --quota 1M
-	run -76 mosaik map edit conf --on eu
 	has_column conf replicas 3
-	eventually mosaik node end-upgrade
 	has_info map conf replicas 3
 	mosaik map edit conf --replicas 1 --quota 1M
 	has_info map conf replicas,quota '1 1048576'

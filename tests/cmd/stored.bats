@@ -281,25 +281,41 @@ groups_resume() {
 	eventually lists_both
 }
 
-has_content_of_0_7() {
+has_content_of_release() {
 	[ "$(mosaik-map get conf motd -w "$(scaled 30)")" = hello ]
 	[ "$(mosaik-pqueue ls jobs -o key,value -w "$(scaled 30)" | xargs)" = 'first a second b' ]
 	[ "$(mosaik-consume --from begin --to end -w "$(scaled 30)" orders | jq .id | xargs)" = '1 2 3 4' ]
 	[ "$(mosaik-consume --as large --where 'id>=2' -c 1 orders)" = '{"id":3}' ]
 }
 
-@test "version 0.7: placed and adopted stores, and a spool with a filter" {
-	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-7.tar.gz" --no-same-owner
+opens_release() { # MINOR_VERSION
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-$1.tar.gz" --no-same-owner
 	ready mosaik-bootstrap --pool --name h1 --data h1 >/dev/null 2>daemon.err
-	has_content_of_0_7
+	has_content_of_release
 	[ "$(mosaik-catalog stores -o source | xargs)" = 'placed placed placed' ]
 	ready mosaik-produce --data spool --keep 1M --follow events </dev/null 2>producer.err
 	[ "$(mosaik-consume --as large --where 'id>=2' -c 2 events | jq .id | xargs)" = '3 4' ]
 }
 
-@test "version 0.7: a backup restores into a new pool" {
-	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-7.tar.gz" --no-same-owner all.mosaik
+restores_release() { # MINOR_VERSION
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-$1.tar.gz" --no-same-owner all.mosaik
 	ready mosaik-bootstrap --pool --data new >/dev/null 2>daemon.err
 	mosaik-backup restore --create --all all.mosaik
-	has_content_of_0_7
+	has_content_of_release
+}
+
+@test "version 0.7: placed and adopted stores, and a spool with a filter" {
+	opens_release 7
+}
+
+@test "version 0.7: a backup restores into a new pool" {
+	restores_release 7
+}
+
+@test "version 0.8: placed and adopted stores, and a spool with a filter" {
+	opens_release 8
+}
+
+@test "version 0.8: a backup restores into a new pool" {
+	restores_release 8
 }

@@ -30,7 +30,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 @test "a node of an older release is named as such, with the upgrade path: one line, and 76" {
 	stranger 104
 	run -76 mosaik-catalog --no-local -p "$there" peers
-	[[ $output == *"runs an older, incompatible version: upgrade 0.6 or earlier through 0.7"* ]]
+	[[ $output == *"runs an older, incompatible version: upgrade 0.7 or earlier through 0.8"* ]]
 	[ "${#lines[@]}" = 1 ]
 	background mosaik-consume -p "$there" events 2>consume.err
 	eventually said_once "the node at $there runs an older, incompatible version" consume.err

@@ -111,22 +111,6 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	eventually has_info first 3
 }
 
-@test "the retention and a group's backoff wait for the end of an upgrade" {
-	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-7.tar.gz" --no-same-owner
-	use_sample_network stored
-	start h1
-	start h2
-	start h3
-	mosaik stream create closed -q
-	run -76 mosaik stream create new --keep unfinished
-	run -76 mosaik stream edit closed --keep unfinished
-	run -76 mosaik stream create-group closed g --backoff 1s
-	mosaik stream create-group closed g --attempts 2
-	eventually mosaik node end-upgrade
-	mosaik stream edit closed --keep unfinished
-	has_info keep unfinished closed
-}
-
 @test "the stored retention opens from a log and the registry" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/unfinished-1.tar.gz" --no-same-owner
 	use_sample_network stored

@@ -37,8 +37,6 @@ static void answer(const struct collection_shape *shape, const struct verb *verb
 	if (verb->repeats && form == VERB_JSON)
 		call.count = sizeof operand / sizeof *operand;
 	call.batches = verb_can_batch(&call);
-	if (verb_is_increment(verb) && form == VERB_JSON)
-		(void)verb_fall_back(&call);
 	for (int i = 0; i < PAGES_MAX && verb_next(&call, &request); i++) {
 		int status = verb_answer(&call, bytes, &output);
 

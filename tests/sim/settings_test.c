@@ -29,7 +29,6 @@
 
 enum settings_counter {
 	EDITS,
-	GATED_EDITS,
 	ADDITIONS,
 	OVER_CAPACITY,
 	OVER_QUOTA,
@@ -39,8 +38,8 @@ enum settings_counter {
 	COUNTERS
 };
 
-static const char *const counter_name[COUNTERS] = {"edits", "edits refused before the end of the upgrade",
-	"offers repeated after their effect", "pushes refused above the capacity", "pushes refused above the quota", "expiries",
+static const char *const counter_name[COUNTERS] = {"edits", "offers repeated after their effect",
+	"pushes refused above the capacity", "pushes refused above the quota", "expiries",
 	"restarts above the capacity", "settings fetched in a snapshot"};
 
 /* The model after one command. */
@@ -249,7 +248,7 @@ static void edit(struct settings_world *world, size_t member)
 		(uint32_t)draw(world, SETTING_BIT(SETTINGS)) & store_settings_with(SETTING_IS_EDITABLE));
 
 	settings_edit_encode(&named, &command);
-	world->count[GATED_EDITS] += propose(world, member, &command) == ERROR_OLDER_MEMBER;
+	(void)propose(world, member, &command);
 }
 
 static void write_job(struct settings_world *world, size_t member)
@@ -442,11 +441,6 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		if (round == upgrade_ends)
 			open_gate(world, level_latest());
 		play_round(world, round);
-		expect(world,
-			round >= upgrade_ends ||
-				world->version[world->position].edited.named ==
-					world->version[world->position > 0].edited.named,
-			"an edit was applied before the end of the upgrade");
 	}
 	repair(world);
 	run(world, 8000);

@@ -19,7 +19,7 @@
  * common, so a release can talk to the one before it. What a later release adds stands behind the entry, and is stepped over.
  * The range itself stays where it is in every release.
  *
- * Releases 0.3 to 0.7 all speak version 4, so only the entry shows whether such a peer is too old.
+ * Releases 0.3 to 0.7 speak version 4, as clients of the protocol may, so only the entry shows that such a peer is too old.
  * Version 5 has the same messages.
  */
 #ifndef NET_HELLO_H

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The keys of jobs: a push under a key that is in use, before and after the end of an upgrade, and the keys of retry.
+# The keys of jobs: a push under a key that is in use, and the keys of retry.
 # tests/run: sanitized
 load ../helper
 load ../collections
@@ -8,17 +8,6 @@ load ../gateway
 prints() { [ "$("${@:2}")" = "$1" ]; }
 version() { mosaik-pqueue status q -o committed | tail -n 1; }
 
-# The queue q of a daemon whose last finished upgrade was that to 0.7.
-old_queue() {
-	tar -xzf "$BATS_TEST_DIRNAME/../../stores/gate-3.tar.gz"
-	use_sample_network stored
-	MOSAIK_PEERS=$(free_address)
-	export MOSAIK_PEERS
-	ready mosaik-bootstrap -b "$MOSAIK_PEERS" --data open --config conf >/dev/null 2>daemon.err
-	mosaik-pqueue clear q -w "$(scaled 30)"
-}
-
-# check_commands WRITES: a push of an equal job takes this many writes.
 check_commands() {
 	local before
 	mosaik-pqueue push q 5 ann invoice
@@ -30,7 +19,7 @@ check_commands() {
 	mosaik-pqueue push q 1 ann newsletter --if-absent
 	prints $'5\tann\tinvoice' mosaik-pqueue ls q
 	before=$(version)
-	prints $((before + $1)) mosaik-pqueue push q 4 ann invoice --print-version
+	prints $((before + 1)) mosaik-pqueue push q 4 ann invoice --print-version
 	prints $'4\tann\tinvoice' mosaik-pqueue ls q
 	run -0 mosaik-pqueue push q 3 ann reminder --replace
 	[ -z "$output" ]
@@ -91,25 +80,10 @@ check_lines() {
 @test "a push replaces only an equal job, in one write, and a load replaces none" {
 	replicas pqueue q a
 	check_load
-	check_commands 1
+	check_commands
 	gateway g
 	check_gateway
 	check_lines --lan
-}
-
-@test "until the upgrade from 0.7 has ended, a push has the same outcomes and leaves the gate closed" {
-	old_queue
-	check_load
-	check_commands 2
-	gateway g
-	check_gateway
-	check_lines --lan
-	mosaik-pqueue load q <<<$'1\tloaded\tx'
-	mosaik-status -j | grep -q upgrade-pending
-	eventually mosaik-node end-upgrade -k key
-	mosaik-pqueue clear q
-	check_commands 1
-	check_gateway
 }
 
 @test "a full queue refuses a batch line without --evict" {

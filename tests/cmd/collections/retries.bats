@@ -137,28 +137,6 @@ serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 	[ "$(member a state)" = failed ]
 }
 
-@test "until end-upgrade, new features exit with status 76, and a running worker then follows the queue's policy" {
-	tar -xzf "$BATS_TEST_DIRNAME/../../stores/release-7.tar.gz" --no-same-owner
-	use_sample_network stored
-	start h1
-	mosaik pqueue create old -q --replicas 1
-	run -76 mosaik pqueue create new --replicas 1 --attempts 3
-	run -76 mosaik stream create new --replicas 1 --keep 1M --backoff 1m
-	run -76 mosaik pqueue edit old --backoff 1m
-	run -76 mosaik pqueue pause old
-	run -76 mosaik pqueue pause old -w 1m
-	mosaik pqueue push old 1 a x
-	run -76 mosaik pqueue work old --reject-on 65 -- touch ran
-	[ ! -e ran ]
-	background mosaik pqueue work old -- false 2>work.err
-	eventually grep -q "'a', attempt 1: exit status 1; retrying in 1 s" work.err
-	mosaik pqueue rm old a
-	eventually mosaik node end-upgrade
-	eventually mosaik pqueue edit old --attempts 1
-	mosaik pqueue push old 1 b x
-	eventually grep -q "'b', attempt 1: exit status 1; marking it as failed" work.err
-}
-
 # claim MEMBERS: sets `leases` to the member that names the leases, and `keys` to the claimed keys.
 claim() {
 	post 200 pqueue/jobs/claim "{$1}"

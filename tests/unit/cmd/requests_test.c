@@ -101,8 +101,8 @@ static void check_capabilities(const struct verb_call *call, struct bytes comman
 {
 	struct state state = collection_new(call->shape);
 
-	if (call->verb->writes && (state.ops->needs(state.self, command) & ~SKILLS_OF_0_8 & ~verb_capabilities(call)))
-		fail_msg("verb_capabilities lacks a capability of %s", call->verb->row.name);
+	if (call->verb->writes && (state.ops->needs(state.self, command) & ~SKILLS_OF_0_8))
+		fail_msg("%s must test the capabilities of the members", call->verb->row.name);
 	state.ops->free(state.self);
 }
 

@@ -22,7 +22,6 @@ struct shop {
 	uint64_t position;
 	struct verb_options options;
 	struct buffer output;
-	bool is_older;               /* the member has the requests of 0.7 */
 	size_t requests;
 	char problem[160];
 };
@@ -70,9 +69,7 @@ static int run(struct shop *shop, const char *line)
 	assert_true(verb_takes(call.verb, call.count));
 	buffer_clear(&shop->output);
 	shop->requests = 0;
-	call.batches = !shop->is_older && verb_can_batch(&call);
-	if (shop->is_older)
-		(void)verb_fall_back(&call);
+	call.batches = verb_can_batch(&call);
 	while (verb_next(&call, &request)) {
 		answer(shop, verb_proposes(&call), buffer_bytes(&request), &answered);
 		status = verb_answer(&call, buffer_bytes(&answered), &shop->output);
@@ -129,30 +126,27 @@ static void map_verbs(void **state)
 	close_shop(&shop);
 }
 
-static void increments_and_lookups_give_the_same_output_with_the_requests_of_0_7(void **state)
+static void increments_and_lookups_take_one_request_for_each_page(void **state)
 {
 	struct shop shop;
 
 	(void)state;
-	for (int is_older = 0; is_older < 2; is_older++) {
-		open_shop(&shop, COLLECTION_MAP, "u64:str");
-		shop.is_older = is_older;
-		assert_run(&shop, "incr 1", EXIT_YES, "1\n");
-		assert_run(&shop, "incr 1", EXIT_YES, "2\n");
-		assert_int_equal(shop.requests, is_older ? 2 : 1);
-		assert_run(&shop, "put 2 x", EXIT_YES, "");
-		assert_run(&shop, "incr 2", EXIT_DATA, "");
-		assert_string_equal(shop.problem, "'x' and '1' do not add up to a number of type str");
-		assert_run(&shop, "incr x", EXIT_USAGE, "");
-		assert_run(&shop, "get 2 3 1 2", EXIT_NO, "x\n2\nx\n");
-		assert_int_equal(shop.requests, is_older ? 4 : 1);
-		assert_run(&shop, "get 2 1 x 2", EXIT_USAGE, "x\n2\n");
-		shop.state.ops->limit_pages(shop.state.self, 16);
-		shop.options.form = VERB_JSON;
-		assert_run(&shop, "get 3 2 1", EXIT_NO, "{\"key\":2,\"value\":\"x\"}\n{\"key\":1,\"value\":\"2\"}\n");
-		assert_int_equal(shop.requests, is_older ? 3 : 2);
-		close_shop(&shop);
-	}
+	open_shop(&shop, COLLECTION_MAP, "u64:str");
+	assert_run(&shop, "incr 1", EXIT_YES, "1\n");
+	assert_run(&shop, "incr 1", EXIT_YES, "2\n");
+	assert_int_equal(shop.requests, 1);
+	assert_run(&shop, "put 2 x", EXIT_YES, "");
+	assert_run(&shop, "incr 2", EXIT_DATA, "");
+	assert_string_equal(shop.problem, "'x' and '1' do not add up to a number of type str");
+	assert_run(&shop, "incr x", EXIT_USAGE, "");
+	assert_run(&shop, "get 2 3 1 2", EXIT_NO, "x\n2\nx\n");
+	assert_int_equal(shop.requests, 1);
+	assert_run(&shop, "get 2 1 x 2", EXIT_USAGE, "x\n2\n");
+	shop.state.ops->limit_pages(shop.state.self, 16);
+	shop.options.form = VERB_JSON;
+	assert_run(&shop, "get 3 2 1", EXIT_NO, "{\"key\":2,\"value\":\"x\"}\n{\"key\":1,\"value\":\"2\"}\n");
+	assert_int_equal(shop.requests, 2);
+	close_shop(&shop);
 }
 
 static void map_cas(void **state)
@@ -441,7 +435,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(map_verbs),
-		cmocka_unit_test(increments_and_lookups_give_the_same_output_with_the_requests_of_0_7),
+		cmocka_unit_test(increments_and_lookups_take_one_request_for_each_page),
 		cmocka_unit_test(map_cas),
 		cmocka_unit_test(prefixes_and_forms),
 		cmocka_unit_test(lists_of_many_pages),

@@ -758,23 +758,17 @@ static void only_a_new_group_is_refused_without_memory(void **state)
 	expect(3, 10);
 }
 
-static void elect_upgraded(size_t n)
-{
-	elect(n);
-	delivery_set_capabilities(rig.replica[n].delivery, SKILL_GATE | SKILL_V0_8);
-}
-
 static void a_delay_survives_an_election_and_holds_back_no_other_record(void **state)
 {
 	(void)state;
-	elect_upgraded(FIRST);
+	elect(FIRST);
 	rig.failure = &(struct member_failure){.failure = {.delay = 8000}};
 	consume((struct consumer_options){.room = 10});
 	run(1000);
 	expect(0, 10);
 	assert_int_equal(summary().waiting, 10);
 	rig.failure = NULL;
-	elect_upgraded(SECOND);
+	elect(SECOND);
 	commit(5);
 	run(6900);
 	expect(10, 15);
@@ -790,14 +784,14 @@ static void a_rejection_fails_at_once_unless_the_record_ran_in_a_batch(void **st
 	struct group_checkpoint checkpoint;
 
 	(void)state;
-	elect_upgraded(FIRST);
+	elect(FIRST);
 	rig.failure = &failed;
 	consume((struct consumer_options){.room = 10, .batch = 10, .mode.retry.attempts = 9});
 	run(900);
 	assert_int_equal(summary().failed, 0);
 	failed.scope = FAILED_ALONE;
 	run(1000);
-	elect_upgraded(SECOND);
+	elect(SECOND);
 	run(2000);
 	assert_int_equal(received(), 20);
 	assert_int_equal(checkpoint_decode(rig.group.checkpoint, &checkpoint), OK);
@@ -808,27 +802,10 @@ static void a_rejection_fails_at_once_unless_the_record_ran_in_a_batch(void **st
 	checkpoint_records_fini(&checkpoint.records);
 }
 
-static void before_the_end_of_the_upgrade_checkpoints_keep_their_format(void **state)
-{
-	(void)state;
-	struct consumer *member = consume((struct consumer_options){.room = 10, .mode.retry.backoff = {1, 1}});
-
-	run(500);
-	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_LOST).reason, ERROR_OLDER_RELEASE);
-	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
-	rig.failure = &(struct member_failure){.failure = {1, false, MSEC_NEVER, bytes_of_text("why")}};
-	consume((struct consumer_options){.room = 10});
-	for (size_t i = 0; i < 20; i++) {
-		run(100);
-		assert_int_equal(checkpoint_needs(rig.group.checkpoint), 0);
-	}
-	assert_int_equal(summary().failed, 10);
-}
-
 static void a_new_member_sets_the_policy_and_the_stream_supplies_the_rest(void **state)
 {
 	(void)state;
-	elect_upgraded(FIRST);
+	elect(FIRST);
 	struct consumer *member = consume((struct consumer_options){.room = 10, .mode.retry.attempts = 7});
 
 	run(500);
@@ -846,7 +823,7 @@ static void a_new_member_sets_the_policy_and_the_stream_supplies_the_rest(void *
 static void an_idle_member_gets_a_whole_batch_at_once(void **state)
 {
 	(void)state;
-	elect_upgraded(FIRST);
+	elect(FIRST);
 	consume((struct consumer_options){.room = 200, .batch = 200, .runs_commands = true});
 	run(2000);
 	commit(200);
@@ -887,7 +864,6 @@ int main(void)
 		TEST(only_a_new_group_is_refused_without_memory),
 		TEST(a_delay_survives_an_election_and_holds_back_no_other_record),
 		TEST(a_rejection_fails_at_once_unless_the_record_ran_in_a_batch),
-		TEST(before_the_end_of_the_upgrade_checkpoints_keep_their_format),
 		TEST(a_new_member_sets_the_policy_and_the_stream_supplies_the_rest),
 		TEST(an_idle_member_gets_a_whole_batch_at_once),
 		TEST(another_producer_of_the_name_is_ignored),

@@ -8,7 +8,7 @@
 #include "node/node_refusal.h"
 #include "tests/unit/node/join.h"
 
-#define OF_0_6 (SKILLS_OF_0_8 & ~SKILL_V0_7)
+#define OF_0_7 (SKILLS_OF_0_8 & ~SKILL_V0_8)
 
 static struct entry *member_with(uint64_t skills)
 {
@@ -40,7 +40,7 @@ static bool is_online(const struct group *group)
 	return status.online;
 }
 
-static void a_node_of_0_7_and_a_client_with_an_entry_are_admitted(void **state)
+static void a_node_of_0_8_and_a_client_with_an_entry_are_admitted(void **state)
 {
 	struct lone *lone = lone_new();
 
@@ -65,13 +65,13 @@ static void no_group_bootstraps_until_the_refusals_have_ended(void **state)
 	world_start(world, 0);
 	struct node *node = world->node[0].node;
 
-	assert_true(refuses(node, world->now, OF_0_6));
+	assert_true(refuses(node, world->now, OF_0_7));
 	assert_int_equal(node_group_join(node, world->now, &(struct node_group){.options = &options, .name = "log"}, &group),
 		OK);
 	for (int round = 0; round < 3; round++) {
 		world_run(world, REFUSAL_COUNTS_FOR - 1000);
 		assert_false(is_online(group));
-		assert_true(refuses(node, world->now, OF_0_6));
+		assert_true(refuses(node, world->now, OF_0_7));
 	}
 	world_run(world, REFUSAL_COUNTS_FOR + 10000);
 	assert_true(is_online(group));
@@ -81,11 +81,11 @@ static void no_group_bootstraps_until_the_refusals_have_ended(void **state)
 static void a_listed_member_counts_between_two_dials(void **state)
 {
 	struct lone *lone = lone_new();
-	struct entry *entry = member_with(OF_0_6);
+	struct entry *entry = member_with(OF_0_7);
 
 	(void)state;
 	node_met(lone->node, LONE_NOW, &entry->card.peer, &(struct address){.port = 1}, blob_bytes(entry->signed_bytes));
-	assert_true(refuses(lone->node, LONE_NOW, OF_0_6));
+	assert_true(refuses(lone->node, LONE_NOW, OF_0_7));
 	node_tick(lone->node, LONE_NOW + REFUSAL_COUNTS_FOR);
 	assert_true(node_obsolete_is_near(lone->node));
 	entry_drop(entry);
@@ -94,7 +94,7 @@ static void a_listed_member_counts_between_two_dials(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_node_of_0_7_and_a_client_with_an_entry_are_admitted),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_node_of_0_8_and_a_client_with_an_entry_are_admitted),
 		cmocka_unit_test(no_group_bootstraps_until_the_refusals_have_ended),
 		cmocka_unit_test(a_listed_member_counts_between_two_dials)};
 

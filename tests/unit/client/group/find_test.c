@@ -294,7 +294,7 @@ static void only_the_older_members_of_the_group_are_named(void **state)
 
 	(void)state;
 	list(&fixture, 1, "map other str:str", "");
-	fixture.skills = SKILLS_OF_0_8 | SKILL_V0_8;
+	fixture.skills = SKILLS_OF_0_8 | SKILL_V0_9;
 	list(&fixture, 2, "map m str:str", "");
 	assert_int_equal(find_older_members(&fixture.catalog, &group, older), 0);
 	assert_string_equal(older, "");

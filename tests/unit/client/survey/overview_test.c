@@ -200,15 +200,15 @@ static void a_dead_host_is_one_problem_and_keeps_its_name(void **state)
 	overview_fini(&network.overview);
 }
 
-static void a_silent_daemon_of_0_6_is_reported_with_the_upgrade_path(void **state)
+static void a_silent_daemon_of_0_7_is_reported_with_the_upgrade_path(void **state)
 {
 	struct network network = healthy();
 
 	(void)state;
-	network.host[2].skills = SKILLS_OF_0_8 & ~SKILL_V0_7;
+	network.host[2].skills = SKILLS_OF_0_8 & ~SKILL_V0_8;
 	network.host[2].is_silent = true;
 	judge(&network, OVERVIEW_DEGRADED, "older-member ");
-	assert_non_null(strstr(network.overview.problem[0].advice, "through 0.7"));
+	assert_non_null(strstr(network.overview.problem[0].advice, "through 0.8"));
 	overview_fini(&network.overview);
 }
 
@@ -758,7 +758,7 @@ int main(void)
 		cmocka_unit_test(a_replica_of_the_previous_version_is_older_only_behind_an_open_gate),
 		cmocka_unit_test(a_healthy_network_has_figures_and_no_problem),
 		cmocka_unit_test(a_dead_host_is_one_problem_and_keeps_its_name),
-		cmocka_unit_test(a_silent_daemon_of_0_6_is_reported_with_the_upgrade_path),
+		cmocka_unit_test(a_silent_daemon_of_0_7_is_reported_with_the_upgrade_path),
 		cmocka_unit_test(a_store_without_a_leader_or_an_answer_is_unavailable),
 		cmocka_unit_test(an_isolated_replica_does_not_speak_for_the_store),
 		cmocka_unit_test(a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash),

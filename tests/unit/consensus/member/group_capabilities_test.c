@@ -14,7 +14,7 @@ static struct state_ops versioned_ops;
 static uint64_t needs(const void *self, struct bytes command)
 {
 	(void)self;
-	return command.size > 0 && command.data[0] == '!' ? SKILL_V0_8 : 0;
+	return command.size > 0 && command.data[0] == '!' ? SKILL_V0_9 : 0;
 }
 
 static struct state versioned_state(void)
@@ -38,7 +38,7 @@ static void start_three(struct cluster *c)
 {
 	cluster_init_empty(c, 4);
 	c->new_state = versioned_state;
-	c->node[3].lacks = SKILL_V0_8;
+	c->node[3].lacks = SKILL_V0_9;
 	for (size_t n = 0; n < 3; n++) {
 		c->node[n].durable = true;
 		c->node[n].expect = 3;
@@ -68,7 +68,7 @@ static void an_older_voter_blocks_new_commands_even_while_it_is_down(void **unus
 
 	(void)unused;
 	start_three(&c);
-	c.node[2].lacks = SKILL_V0_8;
+	c.node[2].lacks = SKILL_V0_9;
 	restart(&c, 2);
 	cluster_run(&c, 2000);
 	assert_int_equal(outcome(&c, 0, "!new"), ERROR_OLDER_MEMBER);
@@ -154,7 +154,7 @@ static void an_accepted_command_is_not_sent_to_an_older_leader(void **unused)
 	leader = cluster_leader(&c);
 	follower = (leader + 1) % 3;
 	ticket = cluster_propose(&c, follower, "!new");
-	group_peer_capabilities(c.node[follower].group, c.now, &c.node[leader].id, ~(uint64_t)SKILL_V0_8);
+	group_peer_capabilities(c.node[follower].group, c.now, &c.node[leader].id, ~(uint64_t)SKILL_V0_9);
 	CLUSTER_UNTIL(&c, c.node[follower].result[ticket].answers == 1, 5000);
 	assert_int_equal(c.node[follower].result[ticket].reason, ERROR_OLDER_MEMBER);
 	assert_int_equal(cluster_times(&c, leader, "!new"), 0);
@@ -174,7 +174,7 @@ static void an_accepted_command_does_not_exclude_a_voter_that_turns_out_older(vo
 		asked = (cluster_leader(&c) + offset) % 3;
 		older = (cluster_leader(&c) + 2) % 3;
 		ticket = cluster_propose(&c, asked, "!new");
-		group_peer_capabilities(c.node[asked].group, c.now, &c.node[older].id, ~(uint64_t)SKILL_V0_8);
+		group_peer_capabilities(c.node[asked].group, c.now, &c.node[older].id, ~(uint64_t)SKILL_V0_9);
 		CLUSTER_UNTIL(&c, c.node[asked].result[ticket].answers == 1, 5000);
 		assert_int_equal(c.node[asked].result[ticket].reason, ERROR_OLDER_MEMBER);
 		assert_int_equal(outcome(&c, older, "plain"), OK);

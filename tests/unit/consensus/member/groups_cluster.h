@@ -75,7 +75,7 @@ struct node {
 	bool join_only;
 	bool observers_read;
 	uint32_t compact_entries;
-	uint64_t lacks;              /* capabilities that it does not announce: 0 or SKILL_V0_8 */
+	uint64_t lacks;              /* capabilities that it does not announce: 0 or SKILL_V0_9 */
 	struct disk disk;
 	struct persist *storing[1024];
 	size_t storing_count;

@@ -53,6 +53,9 @@ static const struct published_commands {
 	{2, "locks", 9, 9},
 	{2, "stream", 12, 13},
 	{2, "stream", 33, 33},
+	{4, "map", 66, 66},
+	{4, "pqueue", 57, 63},
+	{4, "pqueue", 80, 80},
 };
 
 static unsigned expected_level(const char *kind, uint64_t number)
@@ -157,14 +160,16 @@ static void this_release_has_the_latest_level(void **unused)
 static void published_levels_keep_their_bits(void **unused)
 {
 	(void)unused;
-	assert_int_equal(SKILLS_OF_0_8, 0xffefe7ff);
+	assert_int_equal(SKILLS_OF_0_8, 0x1ffefe7ff);
 	assert_int_equal(level_markers(2), 0x42000000);
 	assert_int_equal(level_markers(3), 0xc2000000);
 	assert_int_equal(level_markers(4), 0x1c2000000);
+	assert_int_equal(level_markers(5), 0x3c2000000);
 	assert_int_equal(level_closed_bit(1), SKILL_BIT(62));
 	assert_int_equal(level_closed_bit(2), SKILL_BIT(60));
 	assert_int_equal(level_closed_bit(3), SKILL_BIT(59));
 	assert_int_equal(level_closed_bit(4), SKILL_BIT(58));
+	assert_int_equal(level_closed_bit(5), SKILL_BIT(57));
 }
 
 int main(void)

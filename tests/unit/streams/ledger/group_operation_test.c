@@ -91,39 +91,11 @@ static void a_copy_gets_its_result_or_is_refused_but_is_never_new(void **state)
 	assert_true(group_receipts_find(bytes_of(NULL, 0), 7, 1, &found) && found.verdict == OPERATION_OUTDATED);
 }
 
-static void only_the_operations_of_the_previous_release_edit_a_stored_checkpoint(void **state)
-{
-	const struct range retained = {2, 20};
-	struct group_checkpoint stored = {.cursor = 10};
-	struct group_result result;
-
-	(void)state;
-	for (uint64_t offset = 1; offset <= 6; offset++)
-		checkpoint_records_add(&stored.records, (struct checkpoint_record){offset, .state = CHECKPOINT_FAILED});
-	for (enum group_operation_kind kind = OPERATION_INSPECT; kind <= OPERATION_EDIT; kind++)
-		assert_false(
-			group_operation_edit_stored(&(struct group_operation){.kind = kind}, retained, 1, &stored, &result));
-	assert_false(group_operation_edit_stored(&(struct group_operation){.kind = OPERATION_RETRY_NOW}, retained, 1, &stored,
-		&result));
-	assert_true(
-		group_operation_edit_stored(&(struct group_operation){OPERATION_RETRY, .offsets = bytes_of(three_and_five, 16)},
-			retained, 1, &stored, &result));
-	assert_true(result.records == 2 && result.lost == 0);
-	assert_true(group_operation_edit_stored(&(struct group_operation){OPERATION_DISMISS, .is_for_all = true}, retained, 1,
-		&stored, &result));
-	assert_true(result.records == 3 && result.lost == 1);
-	assert_true(group_operation_edit_stored(&(struct group_operation){OPERATION_REWIND, .offset = 11}, retained, 1, &stored,
-		&result));
-	assert_true(result.records == 3 && stored.cursor == 11);
-	checkpoint_records_fini(&stored.records);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(only_valid_operations_are_decoded),
 		cmocka_unit_test(an_empty_list_selects_nothing), cmocka_unit_test(sorting_removes_duplicates),
-		cmocka_unit_test(a_copy_gets_its_result_or_is_refused_but_is_never_new),
-		cmocka_unit_test(only_the_operations_of_the_previous_release_edit_a_stored_checkpoint)};
+		cmocka_unit_test(a_copy_gets_its_result_or_is_refused_but_is_never_new)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

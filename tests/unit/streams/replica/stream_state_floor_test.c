@@ -1,7 +1,7 @@
 /* stream_state_floor_test.c - the retention that deletes what every consumer group has finished. */
 #include "tests/unit/streams/replica/stream_bench.h"
 
-#include "client/group/settings_edit.h"
+#include "consensus/state/settings_wire.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 #include "streams/ledger/checkpoint.h"
@@ -141,9 +141,6 @@ static void the_encoding_is_stable_and_needs_the_gate(void **unused)
 		assert_int_equal(stream_command_capabilities(NULL, buffer_bytes(&command)), SKILL_V0_8);
 		buffer_fini(&command);
 	}
-	assert_int_equal(settings_edit_prepare(&(struct store_info){.is_editable = false},
-				 &(struct store_settings){SETTING_BIT(SETTING_KEEP), .keep = retention}, &command),
-		ERROR_OLDER_MEMBER);
 	buffer_fini(&encoded);
 }
 

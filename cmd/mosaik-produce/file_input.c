@@ -52,8 +52,6 @@ static const char *const text_after_path[] = {
 	[FOLLOWER_UNMATCHED] = "may be a rotated file or another log, and is not read; to read it, name it in --file, "
 			       "or use --enqueue if the path of the log has changed",
 	[FOLLOWER_UNANCHORED] = "was missing, empty or unread at the last stop, so a deleted rotated copy would not be noticed",
-	[FOLLOWER_ASSUMED] = "is read as a rotated file because of its name and time alone, as are later ones beside it; "
-			     "if it is another program's, --exclude its directory, and look for the real copy",
 	[FOLLOWER_UTF16] = "is UTF-16, and is sent without conversion, so its records are not lines of text; "
 			   "write the log in UTF-8, or pipe it through 'iconv -f UTF-16'",
 	[FOLLOWER_REWRITTEN] = "was replaced and is read from its start: any lines that it kept are sent again",

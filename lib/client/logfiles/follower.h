@@ -40,7 +40,6 @@ enum follower_notice_kind {
 	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name or directory is unknown, so it is not read */
 	FOLLOWER_UNANCHORED, /* a log without a position or a known rotation was written during a stop; no sign of a loss */
 	FOLLOWER_UNVERIFIED, /* a rotation during a stop or pause would have left no trace */
-	FOLLOWER_ASSUMED, /* a file in a sibling directory is read for its name and time; the real copy may be elsewhere */
 	FOLLOWER_UTF16, /* the file is still split at each byte 10 */
 	FOLLOWER_REWRITTEN, /* a file with other content has replaced the log, and is read from its start */
 	FOLLOWER_ORPHANED, /* a deleted file still has a writer; only this run can read it */

@@ -2,8 +2,8 @@
  * follower_distant.c - searches a whole directory tree for generations that were moved during a stop.
  *
  * The tree may have the logs of other programs, so a name is not enough. A file counts if it has the inode or the content of
- * a sought one, or if it lived from a known rotation until the present log was created. A possible copy of an unread log is
- * only reported.
+ * a sought one. A possible copy of an unread log is only reported, and so is a file that lived from a known rotation until
+ * the present log was created.
  */
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
@@ -54,7 +54,10 @@ static enum name_role role_for(const struct directory_scan *scan, const struct f
 	}
 	bool lies_between = live && facts->owner == live->owner && facts->born >= renamed->listed.facts.changed &&
 		facts->changed <= live->born && live->born - facts->changed < FOLLOWER_CREATE_WITHIN;
-	return lies_between ? NAME_ROTATED : NAME_NONE;
+	if (!lies_between)
+		return NAME_NONE;
+	*evidence = EVIDENCE_WEAK;
+	return NAME_OTHER;
 }
 
 /* If the log has moved without a new name, as to DATE/app.log or with its directory, later generations may have done so too.

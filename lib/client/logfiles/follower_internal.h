@@ -60,7 +60,7 @@ enum followed_packing {
 };
 
 /* Whether a file in an unknown directory belongs to the log whose rotated name it has. */
-enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK, EVIDENCE_ASSUMED, EVIDENCE_ENOUGH };
+enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK }; /* EVIDENCE_WEAK: only the name and time fit a log in another directory */
 
 struct followed {
 	uint64_t id; /* ascending with the age of the content; 0: not stored */
@@ -68,7 +68,6 @@ struct followed {
 	enum followed_state state;
 	enum name_role role; /* of `path`, in the last scan */
 	enum followed_packing packing;
-	enum origin_evidence evidence; /* EVIDENCE_ASSUMED: it is reported when it is placed */
 	char *path; /* its last known name */
 	char *origin; /* its name before any rotation */
 	int handle; /* -1: closed */

@@ -15,8 +15,7 @@ void follower_notify(const struct follower *follower, enum follower_notice_kind 
 void follower_check_name(const struct follower *follower, const struct followed *file)
 {
 	if (file->state == FOLLOWED_OPEN && file->position.offset == 0 && !file->is_finished &&
-		file->evidence != EVIDENCE_ASSUMED && !follower_wants(follower, file->path) &&
-		!rotated_name_is_plain(file->path, file->origin))
+		!follower_wants(follower, file->path) && !rotated_name_is_plain(file->path, file->origin))
 		follower_notify(follower, FOLLOWER_READ_BY_NAME, file->path);
 }
 

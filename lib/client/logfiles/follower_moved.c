@@ -3,8 +3,11 @@
  *
  * A file that left the log's name shows where the later generations go: logrotate's olddir, or the next targets of a link.
  * Its stored path keeps that knowledge across restarts. A file that is not listed is located by its descriptor, or is sought
- * by its inode and content in the neighbouring directories.
+ * by its inode and content in the neighbouring directories. Those may belong to other programs, so a file that only has a
+ * fitting name and time is reported, and not read.
  */
+#include <strings.h>
+
 #include "core/base/minmax.h"
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
@@ -47,10 +50,19 @@ static bool is_in_olddir(const struct followed *file)
 	return !rotated_name_shares_directory(file->path, file->origin) && rotated_name_derives(file->path, file->origin);
 }
 
-/* As old/app.log.1 for app.log. */
+/* As old/app.log.1 for app.log. The whole name counts, because a subdirectory such as history-api may be another program's. */
 static bool is_in_own_archive(const char *log, const char *path)
 {
-	return rotated_name_is_in_archive(path) && strncmp(path, log, (size_t)(rotated_name_base(log) - log)) == 0;
+	static const char *const names[] = {"old/", "oldlogs/", "archive/", "archives/", "archived/", "backup/", "backups/",
+		"bak/", "history/", "rotated/"};
+	size_t directory = (size_t)(rotated_name_base(log) - log);
+
+	if (strncmp(path, log, directory) != 0)
+		return false;
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (strncasecmp(path + directory, names[i], strlen(names[i])) == 0)
+			return true;
+	return false;
 }
 
 /* An archive is born after its content. */
@@ -284,47 +296,34 @@ static const char *unread_log_of(const struct directory_scan *scan, const char *
 }
 
 /* The log was renamed in its own directory. A later generation must have lived while no other file had the log's name. */
-static enum origin_evidence weigh_lifetime(const struct directory_scan *scan, const char *log, const struct file_facts *facts)
+static bool fits_lifetime(const struct directory_scan *scan, const char *log, const struct file_facts *facts)
 {
 	const struct file_facts *live = follower_facts_at(scan, log);
 
 	if (!live || facts->owner != live->owner || facts->born >= live->born || facts->modified > live->born)
-		return EVIDENCE_NONE;
+		return false;
 	for (const struct scanned_name *name = NULL; (name = follower_next_rotated(scan, log, name));)
 		if (name->listed.facts.changed > facts->born)
-			return EVIDENCE_NONE;
-	return facts->changed <= live->born && live->born - facts->changed < FOLLOWER_CREATE_WITHIN ? EVIDENCE_ENOUGH
-												    : EVIDENCE_WEAK;
+			return false;
+	return true;
 }
 
-/* A position that has left the log's directory is sought by inode and content, and then shows where the later files are. */
-static enum origin_evidence weigh(const struct directory_scan *scan, const char *log, const struct listed_file *found,
-	bool is_usual_place)
+/* Whether the file could hold lines that no position accounts for. A position that has left the log's directory is sought by
+ * inode and content, and then shows where the later files are. */
+static bool may_be_generation(const struct directory_scan *scan, const char *log, const struct listed_file *found)
 {
 	struct follower *follower = scan->follower;
-	bool may_rotate_here = follower_newest_archive(scan, log) <= follower_known_until(scan, log), was_removed = false;
 
-	if (is_in_own_archive(log, found->path))
-		return EVIDENCE_ENOUGH;
 	for (const struct followed *file = NULL; (file = follower_next(follower, log, file));) {
+		if (strcmp(file->path, log) != 0 || file->state == FOLLOWED_GONE || file->position.offset == 0)
+			continue;
 		const struct scanned_name *name = follower_find_name(scan, &file->facts);
-		bool is_renamed = name && name->origin && strcmp(name->origin, log) == 0;
 
-		may_rotate_here &= !is_renamed;
-		if (strcmp(file->path, log) != 0 || file->state == FOLLOWED_GONE)
-			continue;
-		was_removed |= !name;
-		if (file->position.offset == 0)
-			continue;
-		if (is_renamed)
-			return weigh_lifetime(scan, log, &found->facts);
-		bool shares_header = name && is_intact(follower, file, log) &&
-			follower_path_continues(follower, found->path, &file->position);
-		return shares_header ? EVIDENCE_ENOUGH : EVIDENCE_NONE;
+		if (name && name->origin && strcmp(name->origin, log) == 0)
+			return fits_lifetime(scan, log, &found->facts);
+		return name && is_intact(follower, file, log) && follower_path_continues(follower, found->path, &file->position);
 	}
-	if (may_rotate_here && is_usual_place)
-		return EVIDENCE_ENOUGH;
-	return may_rotate_here && was_removed ? EVIDENCE_ASSUMED : EVIDENCE_WEAK;
+	return true;
 }
 
 /* A wildcard alone does not make tomcat/catalina.2027-01-01.log a generation of catalina.log in the directory above. */
@@ -350,12 +349,12 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 
 	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
-	enum origin_evidence evidence = EVIDENCE_NONE;
-	if (origin && may_have_existed(scan, origin, listed.path) && is_unseen_generation(follower, origin, &listed))
-		evidence = weigh(scan, origin, &listed, !sibling || rotated_name_is_in_archive(listed.path));
-	if (evidence != EVIDENCE_NONE)
-		return (struct scanned_name){listed, evidence == EVIDENCE_WEAK ? NAME_OTHER : NAME_ROTATED, origin,
-			.evidence = evidence};
+	if (origin && may_have_existed(scan, origin, listed.path) && is_unseen_generation(follower, origin, &listed)) {
+		if (is_in_own_archive(origin, listed.path))
+			return (struct scanned_name){listed, NAME_ROTATED, .origin = origin};
+		if (may_be_generation(scan, origin, &listed))
+			return (struct scanned_name){listed, NAME_OTHER, origin, .evidence = EVIDENCE_WEAK};
+	}
 	memory_free(origin);
 	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		bool may_be_short_copy = listed.facts.size < file->position.offset &&

@@ -145,8 +145,6 @@ static bool may_succeed(const struct followed *file, const struct followed *old)
 void follower_place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position)
 {
 	ASSERT(is_unplaced(file) && id != 0);
-	if (file->evidence == EVIDENCE_ASSUMED && position->offset == 0)
-		follower_notify(follower, FOLLOWER_ASSUMED, file->path);
 	if (file->facts.is_damaged)
 		follower->options.notify(follower->options.listener,
 			&(struct follower_notice){FOLLOWER_DAMAGED, file->path, .offset = file->facts.size});

@@ -343,8 +343,6 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	file->changed_at = scan->now;
 	follower_set_path(follower, file, name->listed.path);
 	follower_set_origin(follower, file, is_rotated ? name->origin : name->listed.path);
-	if (name->evidence == EVIDENCE_ASSUMED && !follower_is_beside_generation(follower, file))
-		file->evidence = EVIDENCE_ASSUMED;
 }
 
 static void note_unread(const struct directory_scan *scan, const struct scanned_name *name)

@@ -108,7 +108,7 @@ static void a_file_that_was_moved_far_away_is_found_unless_a_copy_replaces_it(vo
 	}
 }
 
-static void a_generation_in_a_new_olddir_is_read_or_reported(void **state)
+static void a_generation_in_a_new_olddir_is_reported(void **state)
 {
 	for (int is_reachable = 0; is_reachable < 2; is_reachable++) {
 		read_one_line_and_stop();
@@ -118,7 +118,7 @@ static void a_generation_in_a_new_olddir_is_read_or_reported(void **state)
 		scene.files.clock += HOUR;
 		move(LOG, is_reachable ? "/far/away/app.log.1" : "/mnt/away/app.log.1");
 		put(LOG, "3\n");
-		EXPECT_LATER(is_reachable ? "2|3|" : "<unverified " LOG " 0>3|");
+		EXPECT_LATER(is_reachable ? "<unmatched /far/away/app.log.1 0>3|" : "<unverified " LOG " 0>3|");
 		stop();
 		EXPECT_LATER("");
 		tear_down(state);
@@ -367,12 +367,13 @@ static void a_missing_date_is_reported_once(void **state)
 	}
 }
 
-static void the_first_rotation_of_an_empty_log_is_read(void **state)
+static void the_first_rotation_of_an_empty_log_is_read_only_in_its_directory(void **state)
 {
 	static const char *const row[][2] = {
 		{LOG ".1.gz", "<unanchored " LOG " 0>1|2|"},
-		{"/log.Archive/app.log.1.gz", "<unanchored " LOG " 0>1|2|"},
-		{"/folder/app.log.1.gz", "<unanchored " LOG " 0><assumed /folder/app.log.1.gz 0>1|2|"},
+		{"/log/Archive/app.log.1.gz", "<unanchored " LOG " 0>1|2|"},
+		{"/log.Archive/app.log.1.gz", "<unmatched /log.Archive/app.log.1.gz 0>2|<vanished " LOG " 0>"},
+		{"/folder/app.log.1.gz", "<unmatched /folder/app.log.1.gz 0>2|<vanished " LOG " 0>"},
 	};
 
 	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
@@ -770,7 +771,7 @@ static void a_new_log_is_read_from_an_olddir_that_is_in_use(void **state)
 	EXPECT_LATER("3|");
 }
 
-static void a_log_that_came_and_went_unseen_is_read_from_its_olddir(void **state)
+static void a_log_that_came_and_went_unseen_is_reported_in_a_sibling_olddir(void **state)
 {
 	for (int is_stopped = 0; is_stopped < 2; is_stopped++) {
 		EXPECT("<no match " LOG " 0>");
@@ -779,15 +780,18 @@ static void a_log_that_came_and_went_unseen_is_read_from_its_olddir(void **state
 		scene.now += (msec)2 * FOLLOWER_SCAN_EVERY;
 		put(LOG, "1\n");
 		pack(LOG, "/archive/app.log.1.gz");
-		assert_non_null(strstr(run_for(FOLLOWER_SCAN_EVERY), "1|"));
+		const char *output = run_for(FOLLOWER_SCAN_EVERY);
+
+		assert_non_null(strstr(output, "<unmatched /archive/app.log.1.gz 0>"));
+		assert_null(strstr(output, "1|"));
 		stop();
-		EXPECT_LATER("<no match " LOG " 0>");
+		EXPECT_LATER("<no match " LOG " 0><unmatched /archive/app.log.1.gz 0>");
 		tear_down(state);
 		set_up(state);
 	}
 }
 
-static void a_log_that_is_rotated_before_its_first_scan_is_read_from_its_olddir(void **state)
+static void a_log_that_is_rotated_before_its_first_scan_is_reported_in_a_sibling_olddir(void **state)
 {
 	(void)state;
 	scene.pattern = "/log/*.log";
@@ -796,7 +800,7 @@ static void a_log_that_is_rotated_before_its_first_scan_is_read_from_its_olddir(
 	put("/log/new.log", "2\n");
 	pack("/log/new.log", "/archive/new.log.1.gz");
 	put("/log/new.log", "3\n");
-	EXPECT_LATER("2|3|");
+	EXPECT_LATER("<unmatched /archive/new.log.1.gz 0>3|");
 }
 
 static void a_skipped_archive_does_not_claim_the_next_one_of_its_day(void **state)
@@ -898,7 +902,7 @@ int main(void)
 		TEST(another_compression_between_readable_generations_is_reported),
 		TEST(an_expired_archive_is_reported_and_later_ones_are_read),
 		TEST(a_file_that_was_moved_far_away_is_found_unless_a_copy_replaces_it),
-		TEST(a_generation_in_a_new_olddir_is_read_or_reported),
+		TEST(a_generation_in_a_new_olddir_is_reported),
 		TEST(a_switched_link_is_found_without_an_event_and_is_no_gap),
 		TEST(a_copy_that_is_older_than_its_unread_log_is_found_as_an_archive),
 		TEST(an_unread_file_that_is_being_compressed_at_a_restart_is_read_once),
@@ -911,7 +915,7 @@ int main(void)
 		TEST(a_deleted_copy_does_not_hide_a_later_archive_of_its_name),
 		TEST(a_missing_number_is_reported_once),
 		TEST(a_missing_date_is_reported_once),
-		TEST(the_first_rotation_of_an_empty_log_is_read),
+		TEST(the_first_rotation_of_an_empty_log_is_read_only_in_its_directory),
 		TEST(a_last_line_without_a_line_feed_keeps_its_place),
 		TEST(a_line_that_waits_for_its_line_feed_is_reported_once),
 		TEST(generations_in_dated_directories_are_read),
@@ -927,12 +931,12 @@ int main(void)
 		TEST(a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning),
 		TEST(a_log_that_is_compressed_under_its_own_name_is_read_once),
 		TEST(a_later_archive_with_an_old_time_is_read_once_but_a_restored_one_is_not),
-		TEST(a_log_that_is_rotated_before_its_first_scan_is_read_from_its_olddir),
+		TEST(a_log_that_is_rotated_before_its_first_scan_is_reported_in_a_sibling_olddir),
 		TEST(the_rotated_file_of_a_log_with_another_number_is_not_read),
 		TEST(a_wildcard_does_not_claim_the_dated_logs_of_a_subdirectory),
 		TEST(an_olddir_that_the_pattern_matches_repeats_no_line),
 		TEST(a_new_log_is_read_from_an_olddir_that_is_in_use),
-		TEST(a_log_that_came_and_went_unseen_is_read_from_its_olddir),
+		TEST(a_log_that_came_and_went_unseen_is_reported_in_a_sibling_olddir),
 		TEST(a_skipped_archive_does_not_claim_the_next_one_of_its_day),
 		TEST(archives_that_were_unreadable_are_read_after_the_log),
 		TEST(copies_beside_the_log_and_in_its_olddir_are_read),

@@ -696,7 +696,7 @@ static void generations_that_may_have_passed_during_a_pause_are_read_or_reported
 	EXPECT("");
 	put("/old/app.log.1", "0\n");
 	put(LOG, "1\n");
-	EXPECT("0|1|");
+	EXPECT("<unmatched /old/app.log.1 0>1|");
 	move(LOG, "");
 	scene.files.clock += 1000000000;
 	put(LOG, "3\n");
@@ -824,16 +824,40 @@ static void an_empty_log_that_may_have_been_copied_far_away_is_reported(void **s
 	EXPECT_LATER("3|");
 }
 
-static void a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop(void **state)
+static void a_file_in_another_directory_is_only_reported_for_its_name_and_time(void **state)
 {
+	static const char *const foreign[] = {"/old/app.log.1", "/bakery/app.log.1", "/log/bakery/app.log.1"};
+	static const char *const header[] = {"", "time,message\n"};
+	char expected[64];
+
+	for (size_t i = 0; i < 2 * (sizeof foreign / sizeof *foreign); i++) {
+		put("/old/app.log.2", "before the first start\n");
+		put(LOG, header[i % 2]);
+		EXPECT(i % 2 ? "time,message|" : "");
+		stop();
+		put(foreign[i / 2], "time,message\nforeign\n");
+		put(LOG, "2\n");
+		snprintf(expected, sizeof expected, "<unmatched %s 0>2|", foreign[i / 2]);
+		/* A log with a position is intact, so its siblings are not searched. */
+		EXPECT_LATER(i % 2 && i < 4 ? "2|" : expected);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_file_in_another_directory_is_read_if_a_pattern_matches_it(void **state)
+{
+	static const char *const patterns[] = {LOG, "/old/app.log*"};
+
 	(void)state;
-	put("/old/app.log.2", "before the first start\n");
+	scene.options.pattern = patterns;
+	scene.options.patterns = 2;
 	put(LOG, "");
-	EXPECT("");
+	EXPECT("<no match /old/app.log* 0>");
 	stop();
 	put("/old/app.log.1", "1\n");
 	put(LOG, "2\n");
-	EXPECT_LATER("<unanchored " LOG " 0>1|2|");
+	EXPECT_LATER("<unanchored " LOG " 0>2|1|");
 }
 
 static void a_power_cut_keeps_every_line_before_a_position(void **state)
@@ -935,7 +959,8 @@ int main(void)
 		TEST(rotated_names_have_a_number_or_a_date),
 		TEST(the_sources_of_a_name_include_all_from_which_it_derives),
 		TEST(an_empty_log_that_may_have_been_copied_far_away_is_reported),
-		TEST(a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop),
+		TEST(a_file_in_another_directory_is_only_reported_for_its_name_and_time),
+		TEST(a_file_in_another_directory_is_read_if_a_pattern_matches_it),
 		TEST(a_power_cut_keeps_every_line_before_a_position),
 		TEST(a_copy_and_its_truncation_are_synced_before_the_position_moves),
 		TEST(an_open_file_stays_the_same_when_its_time_of_birth_changes),

@@ -68,9 +68,15 @@ static const struct subcommand kinds[] = {
 	{.name = NULL},
 };
 
+static const struct option_modes modes[] = {
+	{"reluctant", .not_with = "observer", .advice = "an observer never leads"},
+	{.options = NULL},
+};
+
 static const struct command command = {.name = "mosaik-bootstrap --serve",
 	.usage = "'KIND STORE... [options]'",
 	.options = rows,
+	.modes = modes,
 	.kinds = KINDS,
 	.common = "require-ticket",
 	.subcommands = kinds};
@@ -129,14 +135,6 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 	return line;
 }
 
-static void check(const struct store_words *words)
-{
-	if (words->expect > EXPECT_MAX)
-		usage_error("--expect: a group can start with at most %d members", EXPECT_MAX);
-	if (words->observer && words->reluctant)
-		usage_error("--observer and --reluctant exclude each other: an observer never votes");
-}
-
 /* Returns the number of names. Words after "--" are CMD, unless they are all the names or start with a dash. */
 static int take_command(const char *kind, char **name, int count, struct store_words *words)
 {
@@ -184,7 +182,8 @@ void serve_line_read(const char *text, void (*each)(void *self, const struct sto
 		usage_error("--serve \"%s\": a quote is not closed", text);
 	first = options_parse_inner(&command, words.count, words.word, &settings);
 	kind = options_subcommand(&command, words.word[first])->name;
-	check(&settings);
+	if (settings.expect > EXPECT_MAX)
+		usage_error("--expect: a group can start with at most %d members", EXPECT_MAX);
 	if (first + 1 == words.count)
 		usage_error("--serve \"%s\": the name of the %s is missing", text, kind);
 	refuse_rule_parts(&settings, words.word + first + 1, words.count - first - 1 - settings.common.behind);

@@ -52,20 +52,17 @@ static const struct option_row rows[] = {
 	{.name = NULL}
 };
 
+static const struct option_modes modes[] = {
+	{"seed", .not_with = "identity"},
+	{"serve config pool users-host-file", .not_with = "stdio", .advice = "that node exits when its connection closes"},
+	{"no-names", .not_with = "pool", .advice = "the registry lists the names of stores and hosts"},
+	{.options = NULL}
+};
+
 static void check(const void *of)
 {
 	const struct bootstrap_settings *settings = of;
 
-	if (settings->seed && settings->common.identity_path)
-		usage_error("--seed and --identity exclude each other");
-	if (settings->stdio && (settings->serve.count > 0 || settings->config))
-		usage_error("--stdio cannot be used with --serve or --config, because the node exits when its connection closes");
-	if (settings->stdio && settings->users_host_file)
-		usage_error("--stdio cannot be used with --users-host-file, because the node publishes nothing");
-	if (settings->has_pool && settings->stdio)
-		usage_error("--stdio cannot be used with --pool, because the node exits when its connection closes");
-	if (settings->has_pool && settings->common.no_names)
-		usage_error("--pool cannot be used with --no-names, because the registry lists the names of stores and hosts");
 	(void)settings_repair_after(settings);
 	if (settings->zone && (strlen(settings->zone) > ENTRY_HOST_MAX || !card_is_name(bytes_of_text(settings->zone))))
 		usage_error("--zone needs a name of 1 to %d bytes, without control characters", ENTRY_HOST_MAX);
@@ -91,6 +88,7 @@ const struct command command = {
 	.usage = "--network-file FILE | -n NAME [options]",
 	.examples = examples,
 	.options = rows,
+	.modes = modes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout quiet verbose ready-fd stats",
 	.environment_prefix = "MOSAIK_BOOTSTRAP_",
 	.check = check,

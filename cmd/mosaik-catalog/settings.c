@@ -131,6 +131,11 @@ static const struct help_note notes[] = {
 	{.subcommands = NULL},
 };
 
+static const struct option_modes modes[] = {
+	{"retry settle", .only_with = "CMD"},
+	{.options = NULL}
+};
+
 static const char *const examples[] = {
 	"mosaik-catalog peers --stream logs   list the producers of a stream",
 	"mosaik-catalog -j peers | jq -r .id",
@@ -143,6 +148,7 @@ const struct command command = {
 	.usage = "[options] SUBCOMMAND [OPERAND...]",
 	.examples = examples,
 	.options = rows,
+	.modes = modes,
 	.subcommands = &subcommands[0].row,
 	.subcommand_size = sizeof subcommands[0],
 	.notes = notes,

@@ -897,8 +897,6 @@ int main(int argc, char **argv)
 		options_id("stream", argv[i]);
 	settings_read(&consume.settings);
 	consume.raw.output = consume.settings.form;
-	for (int i = first + 1; i < last && last == argc; i++)
-		mismatch_check_stream(argv[i]);
 	record_argument_check_placeholder(argv + last, consume.settings.style.argument);
 	if (consume.settings.cursor.offset > 0 && last - first > 1)
 		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);

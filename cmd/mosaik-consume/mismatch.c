@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <signal.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/base/minmax.h"
@@ -110,15 +109,6 @@ void mismatch_check_drain(struct consume *consume, struct consume_source *source
 		source->drains = DRAINS_SPOOL;
 	else if (is_in_memory(consume, fact))
 		source->drains = DRAINS_MEMORY;
-}
-
-void mismatch_check_stream(const char *name)
-{
-	struct stat file;
-
-	if (options_has_word("sh bash python python3 perl echo cat xargs", name) ||
-		(strchr(name, '/') && stat(name, &file) == 0 && S_ISREG(file.st_mode) && access(name, X_OK) == 0))
-		warn("'%s' counts as a stream; put -- before a command, or name such a stream first", name);
 }
 
 /* A start or an end that the user has chosen is no flaw. */

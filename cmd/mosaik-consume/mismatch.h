@@ -11,7 +11,6 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 bool mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact);
 /* For CONSUMER_SUBSCRIBED. Sets source->drains, and refuses a spool as settings_spares_spool says. */
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
-void mismatch_check_stream(const char *name); /* a further STREAM that names a program is ambiguous */
 /* Warns of a closed pipe, and of an unfinished raw copy. Returns 65 in place of 0 or 1 if a raw copy is wrong. */
 int mismatch_check_exit(const struct consume *consume, int status);
 void mismatch_report_drained(const struct consume *consume, uint64_t records); /* if stderr is a terminal */

@@ -76,95 +76,45 @@ static const struct option_row rows[] = {
 	{.name = NULL}
 };
 
-static void check_mode(const struct consume_settings *settings)
-{
-	const char *order = settings->ordered ? "--ordered" : settings->order_by ? "--order-by" : NULL;
-
-	if ((order || settings->attempts > 0) && !settings->as)
-		usage_error("%s belongs to a consumer group, so it needs --as NAME", order ? order : "--attempts");
-	if (settings->attempts > UINT32_MAX && settings->attempts != UINT64_MAX)
-		usage_error("--attempts must be at most %lu, or inf", (unsigned long)UINT32_MAX);
-	if (order && settings->common.behind == 0)
-		usage_error("%s needs a command after '--', because a pipe does not show when a record is finished", order);
-	if (order && settings->reply)
-		usage_error("%s cannot be used with --reply, because a failed request would block later ones", order);
-	if (settings->ordered && (settings->order_by || settings->parallel > 1))
-		usage_error("--ordered runs one record at a time, so it cannot be used with --order-by or -P");
-}
-
-static void check_command(const struct consume_settings *settings)
-{
-	static const char *const option_of[] = {[WORKER_TEXT] = "--persistent", [WORKER_JSON] = "--persistent-json"};
-	const char *persistent = option_of[settings->style.protocol];
-	const char *style = persistent ? persistent : settings->style.argument ? "--arg" : NULL;
-	enum framing framing = settings->common.framing;
-
-	if (style && settings->common.behind == 0)
-		usage_error("%s needs a command after '--'", style);
-	if ((settings->job_timeout > 0 || settings->drain > 0) && settings->common.behind == 0)
-		usage_error("%s needs a command after '--'", settings->drain > 0 ? "--drain" : "--job-timeout");
-	if (style && framing != FRAMING_LINES && framing != FRAMING_JSON)
-		usage_error("%s delimits the record by itself, so the only framing that it takes is json", style);
-	if (persistent && settings->style.argument)
-		usage_error("%s starts the command once, so it cannot be used with --arg", persistent);
-	if (persistent && settings->reply)
-		usage_error("%s reads results from the command's stdout, so it cannot be used with --reply", persistent);
-	if (settings->parallel > PERSISTENT_COMMANDS_MAX && (persistent || settings->order_by))
-		usage_error("-P must be at most %d with --persistent or --order-by", PERSISTENT_COMMANDS_MAX);
-}
-
-static void check_work(const struct consume_settings *settings)
-{
-	const char *option = settings->style.batch.size > 0 ? "--batch" : settings->style.reject_on ? "--reject-on" : NULL;
-
-	if (settings->backoff && !settings->as)
-		usage_error("--backoff belongs to a consumer group, so it needs --as NAME");
-	if (option && (!settings->as || settings->common.behind == 0))
-		usage_error("%s needs --as NAME and a command after '--'", option);
-	if (settings->style.batch.size > 0 && settings->ordered)
-		usage_error("--ordered runs one record at a time, so it cannot be used with --batch; --order-by can");
-	if (settings->style.batch.size > 0 && settings->reply)
-		usage_error("--reply needs the output for each record, so it cannot be used with --batch");
-}
-
-static void check_prefetch(const struct consume_settings *settings)
-{
-	if (settings->prefetch == 0)
-		return;
-	if (settings->prefetch > PREFETCH_MAX)
-		usage_error("--prefetch must be at most %d", PREFETCH_MAX);
-	if (!settings->as || settings->common.behind == 0)
-		usage_error("--prefetch needs --as NAME and a command after '--'; other consumers read ahead without it");
-	if (settings->ordered || settings->order_by)
-		usage_error("--prefetch cannot be used with --ordered or --order-by");
-}
+static const struct option_modes modes[] = {
+	{"ordered order-by attempts backoff batch reject-on prefetch", .only_with = "as"},
+	{"ordered order-by", .only_with = "CMD", .advice = "a pipe does not show when a record is finished"},
+	{"reply persistent persistent-json arg job-timeout drain batch reject-on prefetch", .only_with = "CMD"},
+	{"ordered order-by", .not_with = "reply", .advice = "a failed request would block later ones"},
+	{"order-by batch", .not_with = "ordered", .advice = "it runs one record at a time"},
+	{"prefetch", .not_with = "ordered order-by"},
+	{"arg batch", .not_with = "persistent persistent-json"},
+	{"batch", .not_with = "arg", .advice = "a batch is passed on stdin"},
+	{"batch-wait", .only_with = "batch"},
+	{"persistent persistent-json batch prefix where", .not_with = "reply", .advice = "each record needs a reply of its own"},
+	{"from to as reply", .not_with = "last", .advice = "--last N means --peek --from end-N --to end"},
+	{"to peek", .not_with = "as reply", .advice = "it is for plain consumers"},
+	{.options = NULL}
+};
 
 static void check(const void *of)
 {
 	const struct consume_settings *settings = of;
+	bool is_persistent = settings->style.protocol != WORKER_NONE;
+	enum framing framing = settings->common.framing;
 
 	if (settings->max_record == 0 || settings->max_record > RECORD_SIZE_LIMIT)
 		usage_error("--max-record must be between 1 and 1G");
-	if (settings->parallel == 0 || settings->parallel > PARALLEL_MAX)
-		usage_error("-P must be between 1 and %d", PARALLEL_MAX);
-	if (settings->reply && settings->common.behind == 0)
-		usage_error("--reply needs a command after '--'");
-	if (settings->reply && (settings->prefix || settings->where.count > 0))
-		usage_error("--reply must reply to every record, so it cannot be used with --prefix or --where");
 	if (settings->last > INT64_MAX)
 		usage_error("--last: the number is too large");
-	if (settings->last > 0 && (settings->from_text || settings->to_text || settings->as || settings->reply))
-		usage_error("--last N means --peek --from end-N --to end, so it cannot be used with --from, --to, --as or --reply");
-	if (settings->to_text && (settings->as || settings->reply))
-		usage_error("--to is for plain consumers: it cannot be used with --as or --reply");
-	if (settings->peek && (settings->as || settings->reply))
-		usage_error("--peek acknowledges nothing, so it cannot be used with --as or --reply");
-	if (settings->parallel > 1 && settings->common.behind == 0)
-		usage_error("-P needs a command after '--'");
-	check_mode(settings);
-	check_command(settings);
-	check_work(settings);
-	check_prefetch(settings);
+	if (settings->attempts > UINT32_MAX && settings->attempts != UINT64_MAX)
+		usage_error("--attempts must be at most %lu, or inf", (unsigned long)UINT32_MAX);
+	if (settings->prefetch > PREFETCH_MAX)
+		usage_error("--prefetch must be at most %d", PREFETCH_MAX);
+	if (settings->parallel == 0 || settings->parallel > PARALLEL_MAX)
+		usage_error("-P must be between 1 and %d", PARALLEL_MAX);
+	if (settings->parallel > 1 && (settings->common.behind == 0 || settings->ordered))
+		usage_error("-P must be 1 %s", settings->ordered ? "with --ordered" : "without a command after '--'");
+	if (settings->parallel > PERSISTENT_COMMANDS_MAX && (is_persistent || settings->order_by))
+		usage_error("-P must be at most %d with --persistent or --order-by", PERSISTENT_COMMANDS_MAX);
+	if ((is_persistent || settings->style.argument) && framing != FRAMING_LINES && framing != FRAMING_JSON)
+		usage_error("%s delimits the record by itself, so the only framing that it takes is json",
+			is_persistent ? "--persistent" : "--arg");
 }
 
 /* A read that is meant to end by itself must not wait forever for its stream. */
@@ -345,6 +295,7 @@ const struct command command = {
 	.usage = "[options] STREAM... [-- COMMAND...]",
 	.examples = examples,
 	.options = rows,
+	.modes = modes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
 	.check = check,
 };

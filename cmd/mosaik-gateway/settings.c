@@ -21,6 +21,11 @@ static const struct option_row rows[] = {
 	{.name = NULL},
 };
 
+static const struct option_modes modes[] = {
+	{"allow-create", .not_with = "read-only key"},
+	{.options = NULL},
+};
+
 const struct gateway_settings settings_defaults = {.common = COMMON_DEFAULTS(5000), .requests_max = 2048};
 
 static void check(const void *self)
@@ -29,8 +34,6 @@ static void check(const void *self)
 
 	if (settings->common.timeout == 0 || settings->common.timeout > TIMEOUT_MAX)
 		usage_error("-W is the timeout of each request, and must be between 1ms and 1h");
-	if (settings->allows_create && (settings->read_only || settings->keys.count > 0))
-		usage_error("--allow-create cannot be combined with --read-only or -k");
 	if (settings->requests_max > REQUESTS_MAX)
 		usage_error("--max-requests can be at most %d; run several gateways", REQUESTS_MAX);
 }
@@ -46,6 +49,7 @@ const struct command command = {
 	.usage = "[options]",
 	.examples = examples,
 	.options = rows,
+	.modes = modes,
 	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover name timeout "
 		  "ready-fd quiet verbose",
 	.check = check,

@@ -8,20 +8,14 @@
 
 void numbered_check_options(const struct produce_settings *settings)
 {
-	if (!settings->as && !settings->number_by && settings->after_mark == 0)
+	if (!settings->as)
 		return;
-	if (!settings->as || !settings->number_by || !settings->replicated)
-		usage_error("publishing by number needs all of --replicated, --as NAME and --number-by FIELD");
 	if (!stream_mark_is_name(bytes_of_text(settings->as)))
 		usage_error("--as: the name must have 1 to %d bytes of printable UTF-8", STREAM_MARK_NAME_MAX);
 	if (settings->number_by[0] == '\0')
 		usage_error("--number-by needs the name of a JSON field");
 	if (settings->after_mark > NUMBERING_MAX)
 		usage_error("--after-mark: a mark is at most %" PRIu64, NUMBERING_MAX);
-	if (settings->data || settings->files.count > 0 || settings->collect || settings->enqueue || settings->follow ||
-		settings->resend)
-		usage_error("--number-by uses no spool, because its source keeps the records; "
-			    "omit --data, --file, --collect, --enqueue, --follow and --resend");
 	if (settings->common.framing == FRAMING_RAW || strcmp(settings->on_long_text, "cut") == 0)
 		usage_error("--number-by needs whole JSON objects, so it cannot be used with -F raw or --on-long cut");
 }

@@ -363,17 +363,7 @@ static void on_signal(void *self, int number)
 
 static void check(const struct produce_settings *settings, char *const *stream, size_t count)
 {
-	const struct {
-		bool is_given;
-		const char *name;
-	} single[] = {{settings->message != NULL, "-m"}, {settings->tee, "--tee"}, {settings->replies, "--replies"},
-		{settings->undelivered != NULL, "--undelivered"}, {settings->collect != NULL, "--collect"},
-		{settings->enqueue, "--enqueue"}, {settings->rewind != NULL, "--rewind"},
-		{settings->delete_group != NULL, "--delete-group"}, {settings->files.count > 0, "--file"}};
-
-	for (size_t i = 0; i < sizeof single / sizeof single[0]; i++)
-		if (single[i].is_given)
-			usage_error("%s needs exactly one STREAM", single[i].name);
+	options_enter_mode(&command, &settings->common, "ROUTER", "without exactly one STREAM");
 	if (settings->data && count == 0)
 		usage_error("--data needs the streams as operands, so that a restart resumes all of them");
 	if (count > STREAMS_MAX)

@@ -93,6 +93,32 @@ static const struct option_row rows[] = {
 	{.name = NULL}
 };
 
+static const struct option_modes modes[] = {
+	{"keep rewind delete-group tee replies undelivered min-consumers max-consumers max-waiting accept-tag consumer-tag max-rtt "
+	 "on-slow buffer max-stall retry linger backoff",
+		.not_with = "replicated", .advice = "the replicas retain the records and serve the consumers: see mosaik-stream(1)"},
+	{"as", .only_with = "replicated number-by"},
+	{"number-by after-mark", .only_with = "as"},
+	{"data file collect enqueue follow resend", .not_with = "number-by", .advice = "the source keeps the records, so there is no spool"},
+	{"no-compress", .only_with = "replicated", .not_with = "enqueue"},
+	{"resend", .only_with = "replicated data", .not_with = "enqueue"},
+	{"follow", .not_with = "enqueue rewind delete-group"},
+	{"follow", .only_with = "data", .advice = "to follow a log, use --data DIR --file FILE"},
+	{"enqueue rewind delete-group file collect", .only_with = "data"},
+	{"rewind", .not_with = "delete-group"},
+	{"enqueue message", .not_with = "rewind delete-group"},
+	{"collect tee file", .not_with = "enqueue rewind delete-group"},
+	{"exclude from-end join with-filename", .only_with = "file"},
+	{"message tee collect null json", .not_with = "file"},
+	{"message tee replies rate", .not_with = "collect"},
+	{"max-record", .not_with = "FORWARDER", .advice = "records are copied whole"},
+	{"replies", .not_with = "tee", .advice = "both write to stdout"},
+	{"replies", .not_with = "data", .advice = "replies are not stored"},
+	{"null json", .not_with = "message", .advice = "its text is sent as one record"},
+	{"message tee replies undelivered collect enqueue rewind delete-group file", .not_with = "ROUTER"},
+	{.options = NULL}
+};
+
 #define CHOICES 3
 
 /* Returns which of the names the text is. */
@@ -217,21 +243,6 @@ void settings_read(struct produce_settings *settings)
 		warn("-w has no effect, because this command waits for no first consumer; see --min-consumers and --linger");
 }
 
-static void check_inbox(const struct produce_settings *settings)
-{
-	int actions = settings->enqueue + (settings->rewind != NULL) + (settings->delete_group != NULL);
-
-	if (actions + settings->follow > 1)
-		usage_error("--enqueue, --follow, --rewind and --delete-group exclude each other");
-	if (actions + settings->follow > 0 && !settings->data)
-		usage_error("--enqueue, --follow, --rewind and --delete-group need --data DIR%s",
-			settings->follow ? "; to follow a log, use --data DIR --file FILE" : "");
-	if (actions > 0 && (settings->collect || settings->tee))
-		usage_error("--collect and --tee do not work with --enqueue, --rewind or --delete-group");
-	if (actions > 0 && !settings->enqueue && settings->message)
-		usage_error("--rewind and --delete-group send no record, so -m does not apply");
-}
-
 regex_t settings_join;
 
 static void compile_join(const struct produce_settings *settings)
@@ -264,11 +275,8 @@ static void check_exclusion(const char *pattern)
 
 static void check_files(const struct produce_settings *settings)
 {
-	const struct common *common = &settings->common;
 	struct stat about;
 
-	if (settings->files.count == 0 && (settings->exclusions.count > 0 || settings->from_end || settings->join || settings->with_filename))
-		usage_error("--exclude, --from-end, --join and --with-filename need --file");
 	if (settings->files.count == 0)
 		return;
 	if (settings->with_filename && settings->max_record < FOLLOWER_NAMED_MIN)
@@ -277,12 +285,8 @@ static void check_files(const struct produce_settings *settings)
 		check_exclusion(settings->exclusions.text[i]);
 	if (settings->join)
 		compile_join(settings);
-	if (!settings->data)
-		usage_error("--file needs --data DIR, where it stores its positions");
-	if (settings->message || settings->tee || settings->collect || settings->enqueue || settings->rewind || settings->delete_group)
-		usage_error("--file cannot be used with -m, --tee, --collect, --enqueue, --rewind or --delete-group");
-	if (common->framing != FRAMING_LINES || common->null || common->json)
-		usage_error("--file sends each line unchanged, so it cannot be used with -0, -j or another framing");
+	if (settings->common.framing != FRAMING_LINES)
+		usage_error("--file sends each line unchanged, so it cannot be used with another framing");
 	for (size_t i = 0; i < settings->files.count; i++) {
 		const char *pattern = settings->files.text[i];
 
@@ -304,36 +308,14 @@ static void check_consumers(const struct produce_settings *settings)
 		warn("--max-waiting: at most %d consumers can wait for a producer", STREAM_WAITING_MAX);
 }
 
-/* A publisher has no consumers, so the options about them would have no effect. */
 static void check_replicated(const struct produce_settings *settings)
 {
-	const struct {
-		const char *name;
-		bool is_given;
-	} options[] = {
-		{"keep", settings->keep_text}, {"rewind", settings->rewind},
-		{"delete-group", settings->delete_group}, {"tee", settings->tee}, {"replies", settings->replies},
-		{"undelivered", settings->undelivered}, {"min-consumers", settings->min_consumers != MIN_CONSUMERS_UNSAID},
-		{"max-consumers", settings->max_consumers > 0}, {"max-waiting", settings->max_waiting != MAX_WAITING_DEFAULT},
-		{"accept-tag", settings->accept_tags.count > 0}, {"consumer-tag", settings->consumer_tags.count > 0},
-		{"max-rtt", settings->max_rtt != MSEC_NEVER}, {"on-slow", strcmp(settings->on_slow_text, "block") != 0},
-		{"buffer", settings->buffer != BUFFER_DEFAULT}, {"max-stall", settings_max_stall(settings) != MAX_STALL_DEFAULT},
-		{"retry", settings->retry != RETRY_DEFAULT}, {"linger", settings->linger != LINGER_UNSET},
-		{"backoff", settings->backoff_text},
-	};
-
-	if (settings->no_compress && (!settings->replicated || settings->enqueue))
-		usage_error("--no-compress needs --replicated, and cannot be used with --enqueue");
-	if (settings->resend && (!settings->replicated || !settings->data || settings->enqueue))
-		usage_error("--resend needs --replicated and --data DIR, and cannot be used with --enqueue");
 	if (!settings->replicated)
 		return;
-	for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
-		if (options[i].is_given)
-			usage_error("--%s cannot be used with --replicated, which only passes records to the replicas; "
-				"they retain them and serve the consumers: see mosaik-stream(1)", options[i].name);
-	if (settings->collect && (strcmp(settings->on_long_text, "cut") == 0 || settings->max_record != RECORD_SIZE_MAX))
-		usage_error("--collect with --replicated copies records whole, so it cannot be used with --max-record or --on-long cut");
+	if (settings->collect)
+		options_enter_mode(&command, &settings->common, "FORWARDER", "with --collect and --replicated");
+	if (settings->collect && strcmp(settings->on_long_text, "cut") == 0)
+		usage_error("--collect with --replicated copies records whole, so it cannot be used with --on-long cut");
 	if (settings->max_record > STREAM_RECORD_MAX && settings->max_record != RECORD_SIZE_MAX)
 		usage_error("--max-record: a record of a replicated stream has at most 1023K");
 }
@@ -344,7 +326,6 @@ static void check(const void *of)
 
 	numbered_check_options(settings);
 	check_replicated(settings);
-	check_inbox(settings);
 	check_files(settings);
 	check_consumers(settings);
 	if (settings->max_record == 0 || settings->max_record > RECORD_SIZE_LIMIT)
@@ -354,16 +335,6 @@ static void check(const void *of)
 		usage_error("--max-consumers is less than --min-consumers");
 	if (settings->max_stall == 0)
 		usage_error("--max-stall 0 would disconnect every consumer; use 'inf' to wait forever");
-	if (settings->replies && settings->tee)
-		usage_error("--replies and --tee both write to stdout");
-	if (settings->replies && settings->data)
-		usage_error("--replies cannot be used with --data, because replies are not stored");
-	if (settings->collect && !settings->data)
-		usage_error("--collect needs --data DIR, because it acknowledges records only when they are on disk");
-	if (settings->collect && (settings->message || settings->tee || settings->replies || settings->rate_text))
-		usage_error("--collect does not read stdin, so it cannot be used with -m, --tee, --replies or --rate");
-	if (settings->message && (settings->common.null || settings->common.json))
-		usage_error("-m sends its text as one record, so it cannot be used with -0 or -j");
 }
 
 const struct produce_settings settings_defaults = {
@@ -399,6 +370,7 @@ const struct command command = {
 	.usage = "[options] STREAM",
 	.examples = examples,
 	.options = rows,
+	.modes = modes,
 	.notes = notes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
 	.check = check,

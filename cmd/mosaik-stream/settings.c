@@ -113,12 +113,18 @@ static const struct stream_row subcommands[] = {
 	{.row.name = NULL},
 };
 
+static const struct option_modes modes[] = {
+	{"order-by", .not_with = "ordered", .advice = "it runs one record at a time"},
+	{.options = NULL},
+};
+
 static const char *const examples[] = {"mosaik-stream create orders --keep 7d", NULL};
 
 const struct command command = {.name = "mosaik-stream",
 	.usage = "[options] SUBCOMMAND STREAM",
 	.examples = examples,
 	.options = rows,
+	.modes = modes,
 	.subcommands = &subcommands[0].row,
 	.subcommand_size = sizeof subcommands[0],
 	.kinds = STREAM_KIND,

@@ -39,8 +39,6 @@ struct group_mode group_options_order(bool is_total, const char *field)
 
 	if (!field)
 		return mode;
-	if (is_total)
-		usage_error("--ordered runs one record at a time, so it cannot be used with --order-by");
 	if (!*field || strlen(field) > GROUP_FIELD_MAX)
 		usage_error("--order-by: FIELD must have 1 to %d bytes", GROUP_FIELD_MAX);
 	mode.order = ORDER_BY_KEY;

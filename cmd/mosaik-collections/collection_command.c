@@ -45,6 +45,29 @@ static const struct route {
 	[VERB_DO_MEMBERS] = {collection_members_run, false, false, true},
 };
 
+static const struct option_modes modes[] = {
+	{"from value", .not_with = "absent"},
+	{"to ttl", .not_with = "delete"},
+	{"min-version absent value", .not_with = "members", .advice = "run wait once for each condition"},
+	{"replace", .not_with = "if-absent"},
+	{"evict", .not_with = "no-evict"},
+	{"if-revision revisions ttl", .not_with = "while STDIN"},
+	{"if-revision", .not_with = "prefix"},
+	{"delay", .not_with = "STDIN"},
+	{"taken", .not_with = "running delayed failed"},
+	{"running", .not_with = "delayed failed"},
+	{"delayed", .not_with = "failed"},
+	{"desc", .not_with = "taken running delayed failed", .advice = "pipe this list into sort -rn"},
+	{"retry", .not_with = "attempts", .advice = "both set the same limit"},
+	{"attempts job-timeout", .only_with = "CMD", .subcommands = "take"},
+	{"arg batch", .not_with = "persistent persistent-json"},
+	{"batch", .not_with = "arg", .advice = "a batch is passed on stdin"},
+	{"batch-wait", .only_with = "batch"},
+	{"retry settle", .only_with = "CMD", .subcommands = "watch"},
+	{"columns", .not_with = "CMD", .subcommands = "watch", .advice = "the command receives the whole change"},
+	{.options = NULL}
+};
+
 /* With -w, the program waits for what is not there yet. */
 static bool is_patient(const struct collection_invocation *invocation)
 {
@@ -75,23 +98,15 @@ struct words {
 	int count;
 };
 
-/* Refuses options that contradict each other, or that the verb cannot follow, before anybody is asked. */
+/* Refuses values that the verb cannot use, before any request is sent. */
 static void check_options(enum collection_kind kind, const struct verb *verb, struct collection_settings *settings)
 {
 	const char *wanted = settings->common.columns;
 	char problem[COLUMNS_PROBLEM_SIZE];
 	bool watches = verb->action == VERB_DO_WATCH;
 
-	if (settings->absent && settings->from)
-		usage_error("--absent and --from cannot be combined");
-	if (settings->delete && settings->to)
-		usage_error("--delete and --to cannot be combined");
-	if (settings->delete && settings->ttl > 0)
-		usage_error("--delete and --ttl cannot be combined");
 	if (settings->prefixes.count > 1)
 		usage_error("%s takes only one --prefix; run it once for each prefix", verb->row.name);
-	if (verb_push_conflict(&settings->push))
-		usage_error("%s", verb_push_conflict(&settings->push));
 	/* `del - -0` would take every field for a key. */
 	if (settings->common.null && !wanted && strcmp(verb->row.name, "ls") == 0 && collection_has(kind, PART_KEY) &&
 		collection_has(kind, PART_VALUE))
@@ -111,18 +126,6 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 	settings->revision.is_shown = true;
 }
 
-static void check_revisions(const struct verb *verb, const struct collection_invocation *invocation)
-{
-	const struct collection_settings *settings = invocation->settings;
-
-	if (verb->writes && (settings->revision.required || settings->revision.is_shown) &&
-		(settings->holds || settings->prefix || takes_records(invocation)))
-		usage_error("--%s needs exactly one KEY, and cannot be combined with --while or --prefix",
-			settings->revision.required ? "if-revision" : "revisions");
-	if (settings->revision.is_shown && invocation->command && !settings->common.json)
-		usage_error("--revisions with CMD needs -j, which passes the whole change on stdin");
-}
-
 /* MOSAIK_FRAMING, -j and -0 do not change the stdin of a single job, because released workers accept and ignore them. */
 static void settle_worker(const struct command *command, const struct verb *verb, struct collection_settings *settings)
 {
@@ -133,12 +136,8 @@ static void settle_worker(const struct command *command, const struct verb *verb
 
 	if (options_has_word(verb->row.options, "attempts"))
 		worker->attempts = setting_options_read(&settings->common.store).attempts;
-	if (worker->attempts > 0 && options_was_typed(command, &settings->common, "retry"))
-		usage_error("--attempts and --retry set the same limit; use one of them");
 	if (worker->attempts > 0)
 		settings->retries = worker->attempts == UINT64_MAX ? HOOK_RETRY_NEVER : worker->attempts - 1;
-	if (worker->style.argument && worker->style.protocol != WORKER_NONE)
-		usage_error("--arg cannot be combined with --persistent, whose command reads its jobs from stdin");
 	if (worker->style.protocol == WORKER_JSON || (settings->common.json && is_delimited))
 		worker->framing = FRAMING_JSON;
 	if (has_framing && is_delimited && !settings->common.json)
@@ -183,16 +182,14 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		usage_error("'%s' needs the name of a %s", verb, collection_kind_name(kind));
 	group_name_check(collection_kind_name(kind), invocation.store);
 	check_options(kind, row, settings);
-	check_revisions(row, &invocation);
-	if (settings->ttl > 0 && (settings->holds || settings->ttl == MSEC_NEVER || takes_records(&invocation) ||
-		(kind == COLLECTION_SET && invocation.count != 1)))
-		usage_error("--ttl needs a finite duration and exactly one entry, and cannot be combined with --while");
-	if (settings->delay > 0 && (settings->delay > (msec)LEASE_TTL_MAX || takes_records(&invocation)))
-		usage_error("--delay needs a finite duration and exactly one job");
-	if (settings->job_timeout > 0 && !invocation.command)
-		usage_error("--job-timeout needs -- CMD");
-	if (settings->worker.attempts > 0 && !invocation.command)
-		usage_error("--attempts needs -- CMD");
+	if (takes_records(&invocation))
+		options_enter_mode(command, &settings->common, "STDIN", "with entries on stdin");
+	if (settings->revision.is_shown && invocation.command && !settings->common.json)
+		usage_error("--revisions with CMD needs -j, which passes the whole change on stdin");
+	if (settings->ttl == MSEC_NEVER || (settings->ttl > 0 && kind == COLLECTION_SET && invocation.count != 1))
+		usage_error("--ttl needs a finite duration and exactly one entry");
+	if (settings->delay > (msec)LEASE_TTL_MAX)
+		usage_error("--delay needs a finite duration");
 	if (settings->prefix && collection_takes_keys(&invocation))
 		return collection_delete_prefix_run(&invocation);
 	if ((route->endless || settings->follow || adds_lines(&invocation)) && !settings->common.has_timeout)
@@ -229,6 +226,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		.usage = "[options] VERB STORE [OPERAND...]",
 		.examples = program->examples,
 		.options = rows,
+		.modes = modes,
 		.subcommands = &verb_table(program->kind)->row,
 		.subcommand_size = sizeof(struct verb),
 		.notes = collection_help_notes,

@@ -94,16 +94,14 @@ static void check(const struct collection_invocation *invocation)
 	bool has_key = value_has_key(invocation->kind);
 
 	if (settings->members > 0) {
-		if (invocation->count > 0 || settings->min_version > 0 || settings->absent || settings->value)
-			usage_error("--members cannot be combined with another condition; run wait once for each");
+		if (invocation->count > 0)
+			usage_error("unexpected operand '%s'; run wait once for each condition", invocation->operand[0]);
 		return;
 	}
 	if (invocation->count > (has_key ? 1 : 0))
 		usage_error("unexpected operand '%s'", invocation->operand[has_key ? 1 : 0]);
 	if (has_key && invocation->count == 0 && settings->min_version == 0)
 		usage_error("wait needs a condition: STORE KEY, --min-version N or --members N");
-	if (settings->absent && settings->value)
-		usage_error("--absent and --value cannot be combined");
 	if (has_key && invocation->count == 0 && (settings->absent || settings->value))
 		usage_error("%s needs a KEY", settings->absent ? "--absent" : "--value");
 	if (settings->value && invocation->kind == COLLECTION_SET)

@@ -232,8 +232,6 @@ static const char *surprise_in_serve(const char *value)
 				   "separate names with spaces, and start a comment with ' # '";
 		else if (starts_with_other_dash(word))
 			surprise = "a word starts with a dash that is not ASCII, so it is a store's name; an option needs '--'";
-		else if (i > 2 && is_name && serve_line_is_option(word))
-			surprise = "the name of an option without '--' is a store's name";
 	}
 	words_fini(&words);
 	return surprise;

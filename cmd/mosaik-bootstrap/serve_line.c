@@ -200,14 +200,6 @@ void serve_line_read(const char *text, void (*each)(void *self, const struct sto
 	words_fini(&words);
 }
 
-bool serve_line_is_option(const char *word)
-{
-	for (const struct option_row *row = rows; row->name; row++)
-		if (strcmp(row->name, word) == 0)
-			return true;
-	return options_has_word(command.common, word) || setting_options_include(KINDS, "@serve", word);
-}
-
 bool serve_line_lacks_expect(const struct store_line *line, uint64_t expect)
 {
 	return expect == 0 && line->expect == 0 && !line->join_only && line->preference != PREFER_OBSERVER;

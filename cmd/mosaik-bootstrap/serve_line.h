@@ -11,8 +11,6 @@
 
 /* Calls `each` for every store in the text; the callback takes ownership of the strings. Invalid text exits the process. */
 void serve_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self);
-/* Returns whether the word is the long name of an option of a serve line, without the dashes. */
-bool serve_line_is_option(const char *word);
 /* Returns whether require-expect would keep the line from bootstrapping its store. expect: the daemon's; 0: none. */
 bool serve_line_lacks_expect(const struct store_line *line, uint64_t expect);
 

@@ -232,8 +232,6 @@ void settings_read(struct produce_settings *settings)
 	if (settings->data && settings->common.framing == FRAMING_WHOLE && !settings->message && !settings->collect &&
 		!settings->rewind && !settings->delete_group && fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && !isatty(STDIN_FILENO))
 		warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
-	if (settings->follow && fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && isatty(STDERR_FILENO))
-		inform("--follow keeps the producer running, but stdin is read only once; --file follows a log");
 	settings->form = settings->message || settings->collect || settings->as ? RECORD_FORM_DELIMITED :
 		framing_form(settings->common.framing);
 	/* What is kept is there for the first consumer, too. */

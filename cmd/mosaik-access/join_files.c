@@ -14,6 +14,7 @@
 
 #include "core/base/encoding.h"
 #include "core/base/memory.h"
+#include "core/base/near.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/host_config.h"
 #include "cmd/shared/options/network_file.h"
@@ -131,7 +132,7 @@ void join_files_of_service(struct join_files *out)
 	if (out->host.option) /* the daemon's default, which may exist */
 		set_path(&out->host, out->network.path, ".host");
 	const char *inline_secret = value_of(&words, "network");
-	if (inline_secret && id_from_text(inline_secret, &secret) != OK)
+	if (inline_secret && (near_is_long_hex(inline_secret) || id_from_text(inline_secret, &secret) != OK))
 		fail(EXIT_CONFIG, "config", NULL, "the line 'network' in '%s' is invalid; remove it", out->peers.path);
 	if (inline_secret) {
 		out->existing = node_public_network(&secret);

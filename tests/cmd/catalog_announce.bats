@@ -33,7 +33,7 @@ load helper
 	run -1 mosaik-catalog announce -t blue -- mosaik-catalog peers -t red
 	run -0 mosaik-catalog -o tags peers
 	[ "$output" = bootstrap ]
-	MOSAIK_TAGS=abcdef0123456789abcdef0123456789abcdef run -64 mosaik-catalog announce -- true
+	MOSAIK_TAGS=$(printf 'ab%.0s' {1..31}) run -64 mosaik-catalog announce -- true
 }
 
 @test "announce: CMD has our stdin and stdout" {

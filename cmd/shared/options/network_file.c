@@ -15,6 +15,7 @@
 
 #include "core/base/encoding.h"
 #include "core/base/memory.h"
+#include "core/base/near.h"
 #include "core/base/one_line.h"
 #include "core/base/text.h"
 #include "cmd/shared/options/exit.h"
@@ -88,7 +89,7 @@ static const char *parse_secret(const char *path, struct bytes line, char *name,
 	if (strpbrk(name, "\r\n"))
 		return "it has several lines, but must contain only the network secret";   /* a comment in front would be a name that others guess */
 	*strength = secret_strength_of(name);
-	if (id_from_text(name, out) != OK)
+	if (near_is_long_hex(name) || id_from_text(name, out) != OK)
 		return "a hexadecimal network secret must have exactly 64 digits";
 	if (*strength != SECRET_RANDOM && has_id_inside(name))
 		return "it contains other text, such as quotes, around the 64 digits of the network secret";

@@ -207,8 +207,6 @@ static void take_name(struct common *common, bool is_said)
 	common->secret_strength = secret_strength_of(name);
 	if (common->secret_strength != SECRET_RANDOM)
 		warn_of_path(name, is_said);
-	if (is_said && size <= sizeof "1000" && name[strspn(name, "0123456789")] == '\0')
-		warn("-n gives the network secret, not a count; 'mosaik consume --last N' prints the last N records");
 	common->network_name = memory_new(size + ID_SHORT_SIZE);
 	memcpy(common->network_name, name, size);
 	options_network_hash(&common->network, common->network_name + size);
@@ -578,13 +576,11 @@ struct id options_id(const char *kind, const char *name)
 	if (strlen(name) > ENTRY_NAME_MAX && options_has_word("tag stream", kind))
 		usage_error("the name of a %s has at most %d bytes, not %zu; use its id, which 'mosaik-catalog id %s NAME' prints",
 			kind, ENTRY_NAME_MAX, strlen(name), kind);
+	if (strcmp(kind, "network") == 0 && near_is_long_hex(name))
+		usage_error("the network secret has %zu hex digits; a hexadecimal secret must have 64, or fewer than 32", strlen(name));
 	if (id_from_text(name, &id) != OK) {
-		if (strcmp(kind, "network") == 0)
-			usage_error("the network secret has %zu hex digits: probably a mistyped id (an id has 64, a hex name fewer than 32)",
-				strlen(name));
 		options_shorten(name, shown);
-		usage_error("%s '%s' has %zu hex digits: probably a mistyped id (an id has 64, a hex name fewer than 32)",
-			kind, shown, strlen(name));
+		usage_error("%s '%s' has %zu hex digits, so it is a damaged id; an id has 64", kind, shown, strlen(name));
 	}
 	if (strchr(" \t\r\n", name[strlen(name) - 1]))
 		warn("the name of this %s ends with white space, so it differs from the same name without it", kind);

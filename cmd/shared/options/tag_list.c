@@ -58,7 +58,7 @@ static const char *add_line(struct bytes line, struct word_list *tags)
 		return "a node can have at most 1023 tags";
 	words_add(tags, line);
 	if (id_from_text(tags->word[tags->count - 1], &id) != OK)
-		return "probably a mistyped id (an id has 64 hex digits, a hex name fewer than 32)";
+		return "60 to 68 hex digits are a damaged id; an id has 64";
 	return NULL;
 }
 

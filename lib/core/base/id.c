@@ -3,7 +3,7 @@
  *
  * People name a network or a stream with a word, programs name it with 64 hex digits; both go through id_from_text().
  * The dangerous case lies between the two: an id that lost a digit on its way through a clipboard would hash to a
- * perfectly good id that nobody else has. So a long text of hex digits only must be exactly an id.
+ * perfectly good id that nobody else has. So a text of about 64 hex digits must have exactly 64.
  */
 #include "core/base/id.h"
 
@@ -11,7 +11,8 @@
 
 #include <string.h>
 
-#define NEAR_HEX_MIN 32   /* no word of hex digits is this long */
+#define DAMAGED_MIN 60   /* hex digits */
+#define DAMAGED_MAX 68
 
 _Static_assert(ID_SIZE == BLAKE3_OUT_LEN && ID_SIZE == BLAKE3_KEY_LEN, "an id is a BLAKE3 digest and a BLAKE3 key");
 
@@ -66,7 +67,7 @@ enum error id_from_text(const char *text, struct id *out)
 		return ERROR_BAD_TEXT;
 	if (id_from_hex(text, out) == OK)
 		return OK;
-	if (length >= NEAR_HEX_MIN && hex_length(text) == length)
+	if (length >= DAMAGED_MIN && length <= DAMAGED_MAX && hex_length(text) == length)
 		return ERROR_NEAR_HEX;
 	*out = id_hash(bytes_of(text, length));
 	return OK;

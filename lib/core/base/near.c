@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "core/base/id.h"
+
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 
@@ -60,4 +62,11 @@ void near_offer(struct near *near, const char *candidate)
 		near->best = candidate;
 		near->distance = distance;
 	}
+}
+
+bool near_is_long_hex(const char *text)
+{
+	size_t digits = strspn(text, "0123456789abcdefABCDEF");
+
+	return text[digits] == '\0' && digits >= ID_SIZE && digits != 2 * ID_SIZE;
 }

@@ -15,4 +15,7 @@ struct near {
 struct near near_to(const char *word);
 void near_offer(struct near *near, const char *candidate);
 
+/* Whether the text is 32 or more hex digits, but not the 64 of an id. A network secret of this form is refused as cut. */
+bool near_is_long_hex(const char *text);
+
 #endif

@@ -2,6 +2,7 @@
 #include "stores/pool/registry.h"
 
 #include "core/base/memory.h"
+#include "core/base/near.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 #include "stores/pool/pool_request.h"
@@ -214,6 +215,16 @@ static uint64_t needs(const void *self, struct bytes command)
 	return cbor_uint(&in) == COMMAND_WITH_FIELDS ? SKILL_V0_8 : 0;
 }
 
+uint64_t registry_spec_needs(const struct pool_spec *spec)
+{
+	return near_is_long_hex(spec->tag) || (strcmp(spec->kind, "stream") == 0 && near_is_long_hex(spec->name)) ? SKILL_V0_9 : 0;
+}
+
+static bool awaits_upgrade(const struct registry *registry, const struct pool_request *request)
+{
+	return (registry_spec_needs(&request->spec) & ~registry->capabilities) != 0;
+}
+
 /* A request that needs no change stays out of the log, so that a registry remains empty until its first store. */
 static enum error prepare(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out)
 {
@@ -225,6 +236,8 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 	(void)proposer;
 	if (pool_request_decode(command, &request) != OK)
 		return OK;
+	if (awaits_upgrade(registry, &request))
+		return ERROR_OLDER_MEMBER;
 	if (registry->planner)
 		pool_request_decide(registry, &request, &answer, &changes);
 	if (changes.count == 0)
@@ -244,6 +257,8 @@ static enum error query(const void *self, struct bytes encoded, struct buffer *o
 		return ERROR_MALFORMED;
 	if (!registry->planner)
 		return ERROR_BUSY;
+	if (awaits_upgrade(registry, &request))
+		return ERROR_OLDER_MEMBER;
 	pool_request_decide(registry, &request, &answer, &changes);
 	buffer_fini(&changes.encoded);
 	pool_answer_encode(&answer, out);

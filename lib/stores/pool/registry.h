@@ -38,6 +38,11 @@ void registry_set_planner(const struct state *state, const struct pool_planner *
 void registry_set_capabilities(const struct state *state, uint64_t capabilities); /* see group_capabilities */
 /* Whether the upgrade from 0.7 has ended. Until then, the group refuses a command that has a record with optional fields. */
 bool registry_is_upgraded(const struct registry *registry);
+/*
+ * Returns SKILL_V0_9 if the spec has a stream name or a tag that 0.8 refuses (near_is_long_hex), and otherwise 0. Without that
+ * capability, every request with the spec fails with ERROR_OLDER_MEMBER.
+ */
+uint64_t registry_spec_needs(const struct pool_spec *spec);
 
 size_t registry_count(const struct registry *registry);
 size_t registry_rank(const struct registry *registry, uint64_t generation); /* how many records have a lower one */

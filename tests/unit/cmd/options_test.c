@@ -359,8 +359,10 @@ static void test_network(void **state)
 	options_free(&plain, &settings);
 	snprintf(line, sizeof line, "-n %.63s", hex);
 	expect_usage(&plain, line,
-		"the network secret has 63 hex digits: "
-		"probably a mistyped id (an id has 64, a hex name fewer than 32)");
+		"the network secret has 63 hex digits; a hexadecimal secret must have 64, or fewer than 32");
+	snprintf(line, sizeof line, "-n %.40s", hex);
+	expect_usage(&plain, line,
+		"the network secret has 40 hex digits; a hexadecimal secret must have 64, or fewer than 32");
 	expect_usage(&plain, "-n _", "the name of a network is empty");
 	expect_usage(&plain, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK; "
 		"'mosaik key network >FILE' creates one");
@@ -391,9 +393,8 @@ static void test_mistakes(void **state)
 	expect_usage(&plain, "-n net --ready-fd 4294967297", "--ready-fd 4294967297: not an open descriptor");
 	expect_usage(&plain, "-n net --stats=0", "--stats: the period cannot be 0");
 	expect_usage(&plain, "-n net -t _", "--tag: '' is not a value");
-	expect_usage(&plain, "-n net -t 00112233445566778899aabbccddeeff",
-		"tag '0011223344...' has 32 hex digits: probably a mistyped id "
-		"(an id has 64, a hex name fewer than 32)");
+	expect_usage(&plain, "-n net -t 00112233445566778899aabbccddeeff00112233445566778899aabbccddeef",
+		"tag '0011223344...' has 63 hex digits, so it is a damaged id; an id has 64");
 	expect_usage(&bare, "-n net", "unknown option '-n'; put options after the command");
 	expect_usage(&bare, "--network net", "unknown option '--network'; put options after the command");
 }

@@ -79,7 +79,7 @@ static void a_problem_names_its_line(void **unused)
 	parse(LITERAL("a\r\n\r\nb\tc\r\n"), "line 3: a tag must be UTF-8");
 	parse(LITERAL("a\0\n\0"), "line 1: a tag must be UTF-8");
 	parse(LITERAL("a\n\ncaf\xE9\n"), "line 3: a tag must be UTF-8");
-	parse(LITERAL("a\n0123456789abcdef0123456789abcdef01\n"), "line 2: probably a mistyped id");
+	parse(LITERAL("a\n0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcd\n"), "line 2: 60 to 68 hex digits");
 	parse(LITERAL("\xFF\xFE\x61\0\n\0web1\n"), "the text ends inside a character");
 }
 

@@ -82,7 +82,8 @@ static void text_of_64_digits_is_literal(void **state)
 static void other_text_is_hashed(void **state)
 {
 	static const char *const words[] = {
-		"chat", "deadbeef", "0123456789abcdef0123456789abcde",   /* 31 digits: short enough to be meant */
+		"chat", "deadbeef", "0123456789abcdef0123456789abcde",
+		"6fcf9dfbd479ed82697fee719b9f8c610a11ff2a", &HEX[5], (HEX "01234"), (HEX HEX),
 		"00112233445566778899aabbccddeeffg", "a b", "\xC3\xA9",
 		("0x" HEX),
 	};
@@ -102,7 +103,8 @@ static void near_hex_is_refused(void **state)
 	struct id id = {{7}};
 
 	(void)state;
-	assert_int_equal(id_from_text("0123456789abcdef0123456789ABCDEF", &id), ERROR_NEAR_HEX);
+	assert_int_equal(id_from_text(&HEX[4], &id), ERROR_NEAR_HEX);
+	assert_int_equal(id_from_text(HEX "CDEF", &id), ERROR_NEAR_HEX);
 	assert_int_equal(id_from_text(HEX "0", &id), ERROR_NEAR_HEX);
 	assert_int_equal(id_from_text(&HEX[1], &id), ERROR_NEAR_HEX);
 	assert_int_equal(id_from_text("", &id), ERROR_BAD_TEXT);

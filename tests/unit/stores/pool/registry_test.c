@@ -7,8 +7,10 @@
 #include <cmocka.h>
 
 #include "core/wire/cbor.h"
+#include "core/wire/skill.h"
 #include "stores/pool/pool_files.h"
 #include "stores/pool/pool_moves.h"
+#include "stores/pool/pool_request.h"
 
 static struct pool_record record_of(uint64_t generation)
 {
@@ -174,6 +176,51 @@ static void the_name_of_an_archive_identifies_its_group(void **unused)
 	assert_false(pool_file_find_owner("archive-01234", &owner));
 }
 
+#define COMMIT "6fcf9dfbd479ed82697fee719b9f8c610a11ff2a"
+
+static void look_at_no_host(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
+{
+	(void)self;
+	(void)spec;
+	(void)purpose;
+	*out = (struct pool_view){0};
+}
+
+static bool is_gated(uint64_t capabilities, enum pool_verb verb, struct pool_spec spec)
+{
+	const struct pool_planner planner = {.look = look_at_no_host};
+	struct buffer request = {0}, out = {0};
+	struct state state = registry_new();
+
+	registry_set_planner(&state, &planner);
+	registry_set_capabilities(&state, capabilities);
+	pool_request_encode(&(struct pool_request){.verb = verb, .spec = spec}, &request);
+	enum error queried = state.ops->query(state.self, buffer_bytes(&request), &out);
+	enum error prepared = state.ops->prepare(state.self, NULL, buffer_bytes(&request), &out);
+
+	assert_true(queried == OK || queried == ERROR_OLDER_MEMBER);
+	assert_int_equal(prepared, queried == OK ? ERROR_BUSY : queried);
+	buffer_fini(&request);
+	buffer_fini(&out);
+	state.ops->free(state.self);
+	return queried != OK;
+}
+
+static void a_long_hex_name_of_a_stream_or_tag_waits_for_the_end_of_the_upgrade(void **unused)
+{
+	const struct pool_spec stream = {"stream", COMMIT, .keep_bytes = 1, .keep_age = 1, .attempts = 1};
+	const struct pool_spec tagged = {"set", "members", "str", .replicas = 1, .tag = COMMIT};
+
+	(void)unused;
+	assert_true(is_gated(SKILL_V0_8, POOL_CREATE, stream));
+	assert_true(is_gated(SKILL_V0_8, POOL_ADOPT, stream));
+	assert_true(is_gated(SKILL_V0_8, POOL_CREATE, tagged));
+	assert_true(is_gated(SKILL_V0_8, POOL_SCALE, tagged));
+	assert_false(is_gated(SKILL_V0_8, POOL_CREATE, (struct pool_spec){"set", COMMIT, "str", .replicas = 1}));
+	assert_false(is_gated(SKILL_V0_8 | SKILL_V0_9, POOL_CREATE, stream));
+	assert_false(is_gated(SKILL_V0_8 | SKILL_V0_9, POOL_SCALE, tagged));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -182,6 +229,7 @@ int main(void)
 		cmocka_unit_test(a_full_target_is_exchanged_for_another),
 		cmocka_unit_test(a_tombstone_covers_only_the_archives_of_its_store),
 		cmocka_unit_test(the_name_of_an_archive_identifies_its_group),
+		cmocka_unit_test(a_long_hex_name_of_a_stream_or_tag_waits_for_the_end_of_the_upgrade),
 		cmocka_unit_test(only_the_newest_tombstones_are_kept),
 		cmocka_unit_test(the_plan_prefers_a_new_zone_and_uses_a_host_name_once),
 	};

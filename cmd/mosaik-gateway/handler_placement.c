@@ -8,6 +8,7 @@
 #include "consensus/member/health.h"
 #include "stores/pool/pool_edit.h"
 #include "stores/pool/pool_settings.h"
+#include "stores/pool/registry.h"
 
 /* ---- the end, at the store: `create` needs a leader and the requested settings, and `edit` needs the voters ---- */
 
@@ -136,6 +137,10 @@ static void step(struct task *task)
 {
 	const struct pool_call *call = task->state;
 
+	if (!channel_has_capabilities(task->user.channel, registry_spec_needs(&call->progress.request.spec))) {
+		task_fail(task, ERROR_OLDER_MEMBER);
+		return;
+	}
 	task_extend(task);
 	pool_request_encode(&call->progress.request, &task->command);
 	task_call(task,

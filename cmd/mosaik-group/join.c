@@ -220,8 +220,6 @@ int join_run(const struct invocation *invocation)
 
 	if (join.settings->while_leader && !join.argv)
 		usage_error("--while-leader needs a command: join GROUP --while-leader -- CMD");
-	if (join.settings->given_grace != GRACE_NOT_GIVEN && !join.settings->while_leader)
-		usage_error("join takes --grace only with --while-leader");
 	if (join.settings->while_leader) {
 		join.leading = (struct leader_command){.argv = join.argv, .grace = join.settings->grace};
 		join.argv = NULL;

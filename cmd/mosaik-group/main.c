@@ -23,8 +23,6 @@ struct remote *invocation_find(const struct invocation *invocation, struct remot
 
 static int lock_recover_run(const struct group_settings *settings)
 {
-	if (settings->new_key)
-		usage_error("recover --locks: --new-key does not apply, because the lock history starts empty");
 	return lock_recover(&(struct lock_recover_options){.common = &settings->common, .data = settings->data,
 		.grace = settings->given_grace != GRACE_NOT_GIVEN ? &settings->grace : NULL,
 		.from_survivors = settings->from_survivors});
@@ -39,12 +37,8 @@ static int run(struct group_settings *settings, int count, char **operand)
 	if (route->operands == GROUP_NOT_NAMED)
 		return route->run(&invocation);
 	settings->grace = settings->given_grace != GRACE_NOT_GIVEN ? settings->given_grace : LOCK_GRACE_DEFAULT;
-	if (settings->given_grace != GRACE_NOT_GIVEN && route->run == recover_run && !settings->locks)
-		usage_error("recover takes --grace only with --locks");
 	if ((route->endless || settings->follow) && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;
-	if (settings->locks && settings->subject == SUBJECT_POOL)
-		usage_error("--locks and --pool exclude each other");
 	if ((settings->locks || settings->subject == SUBJECT_POOL) && count > 1)
 		usage_error("unexpected operand '%s': --%s replaces the group name", operand[1], settings->locks ? "locks" : "pool");
 	if (settings->subject == SUBJECT_POOL)

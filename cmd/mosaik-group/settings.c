@@ -64,22 +64,25 @@ static const struct option_row rows[] = {
 	{.name = NULL}
 };
 
+static const struct option_modes modes[] = {
+	{"reluctant while-leader", .not_with = "observer", .advice = "an observer never leads"},
+	{"print-index", .only_with = "feed", .advice = "without it, propose prints every index"},
+	{"strong", .not_with = "local"},
+	{"grace", .only_with = "while-leader", .subcommands = "join"},
+	{"grace", .only_with = "locks", .subcommands = "recover"},
+	{"pool", .not_with = "locks"},
+	{"new-key", .not_with = "locks", .advice = "the lock history starts empty"},
+	{.options = NULL}
+};
+
 static void check(const void *of)
 {
 	const struct group_settings *settings = of;
 
-	if (settings->vote.never && settings->reluctant)
-		usage_error("--observer and --reluctant exclude each other: an observer never votes");
 	(void)vote_settings_reluctance(settings->reluctant);
 	(void)setting_options_read(&settings->common.store);
-	if (settings->vote.never && settings->while_leader)
-		usage_error("--observer and --while-leader exclude each other: an observer never leads");
-	if (settings->print_index && !settings->feed)
-		usage_error("--print-index needs --feed; without it, propose prints every index");
 	if (settings->leader_is && (settings->leader_is[0] == '\0' || settings->leader_is[0] == '@'))
 		usage_error("--leader-is needs a host name or a peer id");
-	if (settings->strong && settings->local)
-		usage_error("--strong and --local exclude each other");
 	if (settings->expect > 9)
 		usage_error("--expect: a group can start with at most 9 members");
 }
@@ -180,6 +183,7 @@ const struct command command = {
 	.usage = "[options] SUBCOMMAND GROUP [OPERAND...]",
 	.examples = examples,
 	.options = rows,
+	.modes = modes,
 	.subcommands = &subcommands[0].row,
 	.subcommand_size = sizeof subcommands[0],
 	.notes = notes,

@@ -111,9 +111,9 @@ restart_on_another_host() {
 
 @test "options that cannot work with the copy are refused with the reason" {
 	run -64 mosaik-produce --replicated --collect in out
-	[[ $output == *'needs --data DIR, because'* ]]
+	[[ $output == *'--collect does not apply without --data'* ]]
 	run -64 mosaik-produce --replicated --data spool --collect in --on-long cut out
 	[[ $output == *'copies records whole'* ]]
 	run -64 mosaik-produce --replicated --data spool --collect in --keep 1M out
-	[[ $output == *'--keep cannot be used with --replicated, which only passes records'* ]]
+	[[ $output == *'--keep does not apply with --replicated; the replicas retain the records'* ]]
 }

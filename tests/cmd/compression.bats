@@ -159,5 +159,5 @@ growth() {
 
 @test "--no-compress needs --replicated" {
 	run -64 mosaik-produce --no-compress orders </dev/null
-	[[ $output == *"--no-compress needs --replicated"* ]]
+	[[ $output == *"--no-compress does not apply without --replicated"* ]]
 }

@@ -464,7 +464,7 @@ has() { printf '%s\n' "$@" | cmp - out; }
 @test "options that cannot work with --file are refused" {
 	local options
 	run -64 mosaik-produce --file app.log logs
-	[[ $output == *'needs --data'* ]]
+	[[ $output == *'without --data'* ]]
 	for options in '-m x' --tee --enqueue '--collect other' -j -0 '-F raw' '--file .' '--file /dev/null' b.log; do
 		# shellcheck disable=SC2086  # several words
 		run -64 mosaik-produce --data data --file app.log $options logs
@@ -476,6 +476,6 @@ has() { printf '%s\n' "$@" | cmp - out; }
 		[[ $output == *"${options%% *}"* ]]
 	done
 	run -64 mosaik-produce --data data --from-end logs
-	[[ $output == *'need --file'* ]]
+	[[ $output == *'without --file'* ]]
 	[ ! -e data ]
 }

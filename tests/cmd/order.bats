@@ -263,13 +263,13 @@ blocks_one_key() { # own|replicated
 		run -64 mosaik-consume events $options
 		[[ $output == *"$reason"* ]]
 	done <<-END
-		--ordered -- cat|needs --as
-		--attempts 2 -- cat|needs --as
-		--as g --order-by k|needs a command
-		--as g --ordered -P 2 -- cat|one record at a time
+		--ordered -- cat|without --as
+		--attempts 2 -- cat|without --as
+		--as g --order-by k|without a command
+		--as g --ordered -P 2 -- cat|-P must be 1 with --ordered
 		--as g --ordered --reply -- cat|would block
-		--persistent --arg -- cat|starts the command once
-		--persistent --reply -- cat|stdout
+		--persistent --arg -- cat|--arg does not apply with --persistent
+		--persistent --reply -- cat|a reply of its own
 		--arg -F raw -- cat|only framing
 	END
 }

@@ -17,6 +17,19 @@ load pool
 	run -1 grep warning first.err second.err
 }
 
+@test "a Git commit can name a tag, a stream and a consumer group" {
+	local commit=6fcf9dfbd479ed82697fee719b9f8c610a11ff2a
+	ready mosaik bootstrap --pool -t $commit >/dev/null
+	mosaik stream create -q $commit --on $commit
+	mosaik produce --replicated $commit -m record
+	[ "$(mosaik consume --as $commit -c 1 $commit)" = record ]
+	run -64 mosaik stream create "$commit${commit::23}"
+	[[ $output == *"63 hex digits, so it is a damaged id"* ]]
+	echo $commit >net
+	run ! mosaik catalog peers --network-file net
+	[[ $output == *"must have exactly 64 digits"* ]]
+}
+
 @test "every kind can be created, used and destroyed" {
 	start h1
 	for kind in stream map vec set cell once pqueue; do mosaik "$kind" create -q x; done

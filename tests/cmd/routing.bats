@@ -97,7 +97,7 @@ records() { # STREAM:DATA...
 @test "options that need one stream are refused by name" {
 	for option in --tee --replies --undelivered=f; do
 		run -64 mosaik-produce -j "$option" a b
-		[[ $output == *"${option%=*} needs exactly one STREAM"* ]]
+		[[ $output == *"${option%=*} does not apply without exactly one STREAM"* ]]
 	done
 	run -64 mosaik-produce -j --data d
 	[[ $output == *"--data needs the streams as operands"* && ! -e d ]]

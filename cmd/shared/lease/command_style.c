@@ -23,8 +23,6 @@ static bool read_statuses(const char *list, bool out[STATUSES])
 
 static void check_batch(const struct command_style *style, enum framing framing, uint64_t parallel)
 {
-	if (style->argument || style->protocol != WORKER_NONE)
-		usage_error("--batch passes its records on stdin, so it cannot be used with --arg or --persistent");
 	if (framing == FRAMING_RAW || framing == FRAMING_WHOLE)
 		usage_error("--batch cannot be used with -F %s, which does not separate records", framing_name(framing));
 	if (style->batch.size > BATCH_HELD_MAX / u64_max(parallel, 1))
@@ -41,8 +39,6 @@ void command_style_settle(struct command_style *style, enum framing framing, uin
 		usage_error("--reject-on: '%s' is not a list of exit statuses from 1 to 255, such as 65,66", style->reject_on);
 	if (style->batch.size > 0)
 		check_batch(style, framing, parallel);
-	else if (style->batch.wait > 0)
-		usage_error("--batch-wait needs --batch N");
 	if (framing == FRAMING_LINES || framing == FRAMING_NULL)
 		style->batch.delimiter = bytes_of(framing == FRAMING_LINES ? "\n" : "", 1);
 }

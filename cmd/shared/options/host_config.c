@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "core/base/near.h"
 #include "cmd/shared/options/discover.h"
 #include "cmd/shared/options/network_file.h"
 #include "cmd/shared/options/state_directory.h"
@@ -115,7 +116,7 @@ static enum host_config_state read_network(struct host_config *config, const str
 			network_file_shown(config->network_file), config->path, why);
 	} else if (secret) {
 		config->secret_strength = secret_strength_of(secret);
-		if (id_from_text(secret, &config->network) == OK)
+		if (!near_is_long_hex(secret) && id_from_text(secret, &config->network) == OK)
 			return HOST_CONFIG_READ;
 		snprintf(config->problem, sizeof config->problem, "the secret in '%s' does not have 64 digits", config->path);
 	} else if (bad_line > 0) {

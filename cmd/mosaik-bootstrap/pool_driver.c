@@ -105,6 +105,7 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	status.history = role.lineage;
 	status.last = copy.last;
 	status.is_sole_voter = copy.is_sole_voter;
+	status.is_just_recovered = copy.is_just_recovered;
 	if (status.rival == RIVAL_NONE && copy.histories > 1)
 		status.rival = RIVAL_CONFLICTS;
 	status.is_final = role.is_final;

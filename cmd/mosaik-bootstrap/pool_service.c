@@ -81,6 +81,14 @@ static enum pool_prospect find_prospect(void *self, uint64_t generation)
 		     : PROSPECT_NO_RECORD;
 }
 
+static bool is_awaited(void *self, uint64_t generation)
+{
+	const struct pool_service *pool = self;
+	const struct group *group = stores_group(pool->registry);
+
+	return group && pool_retirement_is_awaited(registry_of(group_state(group)), generation, &pool->agent.self.peer);
+}
+
 /* ---- faults ---- */
 
 static const char *const fault_texts[POOL_FAULTS] = {
@@ -89,8 +97,10 @@ static const char *const fault_texts[POOL_FAULTS] = {
 	[POOL_FAULT_DISK] = "cannot be stored or deleted here: ",
 	[POOL_FAULT_OUTDATED] = "has an outdated copy here; start its other hosts. Only if they are lost, recover it; "
 				"see 'An outdated copy' in mosaik-pool(7)",
-	[POOL_FAULT_REMOVED] = "is not served here, because it was recovered elsewhere, and its old hosts were removed; "
-			       "see 'Lost hosts return' in mosaik-recovery(7)",
+	[POOL_FAULT_UNCHECKED] = "waits for the pool's registry; start the other daemons. If they are lost, stop this one, "
+				 "and run 'mosaik group recover --pool --data DIR --from-survivors'",
+	[POOL_FAULT_RECOVERED] = "is not served here, because it was recovered elsewhere; "
+				 "see 'Lost hosts return' in mosaik-recovery(7)",
 	[POOL_FAULT_ANNOUNCED] = "is not served here, because another daemon reports it as destroyed; start the daemons "
 				 "that are down, so that the pool can delete it",
 	[POOL_FAULT_UNCONFIRMED] = "is not served here: it may have been destroyed while this host was down. "
@@ -335,6 +345,7 @@ struct pool_service *pool_service_open(const struct pool_options *options)
 	store_line_fini(&line);
 	options->setup->on_opened = on_opened;
 	options->setup->find_prospect = find_prospect;
+	options->setup->is_awaited = is_awaited;
 	options->setup->self = pool;
 	read_disk(pool, &self);
 	return pool;
@@ -403,6 +414,8 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 		review_upgrade(pool, group);
 		pool_archives_turn(&pool->archives, now, registry_of(group_state(group)));
 	}
+	if (now >= pool->report_at && drain == DRAIN_FORCED) /* no event tells that the drain has released a copy */
+		pool_agent_wake(&pool->agent, now);
 	if (now >= pool->report_at)
 		publish_reports(pool, now);
 	review_rollout(pool, now, group);

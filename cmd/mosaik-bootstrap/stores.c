@@ -242,13 +242,18 @@ static bool hands_over(const struct served_store *store, bool is_forced)
 	return store->handover.voters > 0 && (!is_forced || is_left_to_pool(store, is_forced));
 }
 
-/* A placed store leaves when the pool moves it, and the registry must stay until then. */
+static bool is_awaited(const struct served_store *store)
+{
+	return is_placed(store) && store->stores->setup->is_awaited(store->stores->setup->self, generation_of(store));
+}
+
+/* A placed store leaves when the pool moves it. The registry must stay until then, or until it has recorded the release. */
 static bool awaits_moves(const struct served_store *store, bool is_forced)
 {
 	if (store->source != SOURCE_REGISTRY)
 		return is_left_to_pool(store, is_forced);
 	for (const struct served_store *other = store->stores->first; other; other = other->next)
-		if (!other->is_drained && is_left_to_pool(other, is_forced))
+		if ((!other->is_drained && is_left_to_pool(other, is_forced)) || is_awaited(other))
 			return true;
 	return false;
 }
@@ -829,7 +834,7 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 			drain_survey_add(survey, line->kind, line->name, DRAIN_DONE);
 		} else if (!store->is_drained) {
 			drain_survey_add_closed(survey, line->kind, line->name);
-		} else if (store->phase != STORE_CLOSED) {
+		} else if (store->phase != STORE_CLOSED || is_awaited(store)) {
 			drain_survey_add(survey, line->kind, line->name, DRAIN_DONE);
 		}
 	}

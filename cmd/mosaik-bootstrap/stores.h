@@ -30,6 +30,7 @@ struct stores_setup {
 	/* A store of stores_add has been opened, or opened again. generation: 0 for the registry. */
 	void (*on_opened)(void *self, uint64_t generation);
 	enum pool_prospect (*find_prospect)(void *self, uint64_t generation); /* of this host's replica in a drain */
+	bool (*is_awaited)(void *self, uint64_t generation); /* see pool_retirement_is_awaited */
 	void *self;
 };
 

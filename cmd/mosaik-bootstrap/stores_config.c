@@ -242,7 +242,7 @@ enum replica_fitness stores_fitness(const struct served_store *store)
 enum pool_departure stores_departure(const struct served_store *store)
 {
 	if (!store->handover.is_done)
-		return DEPARTURE_NONE;
+		return store->is_drained ? DEPARTURE_RELEASED : DEPARTURE_NONE;
 	return store->phase == STORE_CLOSED ? DEPARTURE_DONE : DEPARTURE_UNDER_WAY;
 }
 

@@ -38,7 +38,7 @@ load pool
 	three
 	stop h3
 	run -75 --separate-stderr mosaik map create conf
-	[[ $stderr == *"it needs 3 hosts, and the pool has 2 for it. Other daemons: 1 down"* ]]
+	[[ $stderr == *"it needs 3 hosts, and the pool has 2 for it. Other daemons: 1 down (h3)"* ]]
 }
 
 @test "a successor takes over the stores of its host, and is unhealthy until then" {

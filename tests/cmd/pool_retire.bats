@@ -73,17 +73,46 @@ hosts_of() { mosaik catalog stores -j | jq -r "select(.name == \"$1\") | .hosts[
 	[ "$(mosaik map get conf k -w "$(scaled 20)")" = 3 ]
 }
 
-@test "two of three founders destroy a store whose creation is stuck" {
-	three
-	# The attempt fails if h3 leads the registry, or if the pool notices too early that it is frozen.
+# Leaves h3 dead, and the map half created.
+# An attempt fails if h3 leads the registry, or if the pool notices too early that it is frozen.
+stick_creation() {
 	gets_stuck() {
 		kill -CONT "${daemon[h3]}"
 		eventually has_voter_set 3 mosaik group status --pool
 		kill -STOP "${daemon[h3]}"
-		[[ $(mosaik map create conf -W "$(scaled 3)" 2>&1) = *'still being created'* ]]
+		[[ $(mosaik map create conf -W "$(scaled 3)" "$@" 2>&1) = *'still being created'* ]]
 	}
-	eventually gets_stuck
+	eventually gets_stuck "$@"
 	crash h3
+}
+
+@test "two of three founders destroy a store whose creation is stuck" {
+	three
+	stick_creation
 	mosaik map destroy conf --force
 	mosaik map create conf --replicas 1
+}
+
+@test "destroy does not wait for founders that a drain has released" {
+	three -t first
+	stick_creation --on first
+	for host in h4 h5 h6; do start "$host" --expect 3; done
+	eventually mosaik node remove h3
+	for host in h1 h2; do
+		eventually mosaik node drain --data "$host" --force
+		stop "$host"
+	done
+	mosaik map destroy conf --force
+	mosaik map create conf
+}
+
+@test "an empty store whose only host was drained is destroyed without --force" {
+	three
+	start h4 --expect 3 -t far
+	eventually mosaik map create conf --replicas 1 --on far
+	mosaik node drain --data h4 --force
+	stop h4
+	mosaik map destroy conf
+	run -75 --separate-stderr mosaik map create conf --on far
+	[[ $stderr == *"3 without the tag of --on (h"[123]", h"[123]", h"[123]")"* ]]
 }

@@ -35,18 +35,39 @@ scale_after_snapshot() {
 	[ "$(mosaik map get conf k)" = new ]
 }
 
-@test "an outdated sole voter that has confirmed writes without the registry is reported as a split" {
+awaits_registry() { mosaik status | grep "map 'conf' waits for the pool's registry.*'mosaik group recover --pool "; }
+
+@test "a host that is restored from a snapshot serves nothing until it reaches the registry" {
 	scale_after_snapshot
 	rm -r h1 && mv snapshot h1
 	start h1 --expect 3 -t first
-	mosaik map put conf alone 1 -w "$(scaled 20)"
+	eventually awaits_registry
+	run ! mosaik map get conf k -W 1
+	run ! mosaik map put conf k lost -W 1
 	for host in h2 h3; do start "$host" --expect 3; done
-	is_split() { mosaik status | grep "^split.*conf"; }
-	eventually is_split
+	eventually mosaik status
+	[ "$(mosaik map get conf k)" = new ]
 }
 
-# Leaves h1 with a recovered map that has fewer commands than the history on the stopped hosts h2 and h3.
-recover_and_remove() {
+@test "in a pool of two, status names the way out when the voter of the registry is lost" {
+	start h1
+	eventually mosaik map create first
+	start h2 -t second
+	eventually mosaik map create conf --on second
+	mosaik map put conf k v
+	eventually mosaik status
+	stop h2
+	crash h1
+	start h2 -t second
+	eventually awaits_registry
+	stop h2
+	mosaik group recover --pool --data h2 --from-survivors
+	start h2 -t second
+	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
+}
+
+# Leaves h1 with a recovered map that has fewer commands than the history on h2 and h3.
+recover_and_return() {
 	three
 	mosaik map create conf
 	mosaik map put conf k old
@@ -57,8 +78,6 @@ recover_and_remove() {
 	mosaik node recover --data h1 --from-survivors
 	start h1 --expect 3
 	mosaik map put conf k new -w "$(scaled 20)"
-	for host in h2 h3; do eventually mosaik node remove "$host"; done
-	eventually has_column conf hosts h1
 	for host in h2 h3; do start "$host" --expect 3; done
 	eventually old_history
 }
@@ -66,8 +85,8 @@ recover_and_remove() {
 old_history() { mosaik map status conf | sed -n 's/^conflict.\([0-9a-f]*\): 9 commands, 3 voters.*does not serve$/\1/p' | grep .; }
 is_not_served() { grep "map 'conf' is not served here, because it was recovered elsewhere" "$1.err"; }
 
-@test "removed hosts that return keep their longer history, but do not serve it" {
-	recover_and_remove
+@test "hosts that return after a recovery keep their longer history, but do not serve it" {
+	recover_and_return
 	for host in h2 h3; do eventually is_not_served "$host"; done
 	[ "$(mosaik map get conf k)" = new ]
 	mosaik status | grep "^split.*conf"
@@ -80,8 +99,8 @@ is_not_served() { grep "map 'conf' is not served here, because it was recovered 
 	[ "$(mosaik map get conf k -w "$(scaled 20)")" = new ]
 }
 
-@test "removed hosts serve again when the recovered history is discarded" {
-	recover_and_remove
+@test "the old hosts serve again when the recovered history is discarded" {
+	recover_and_return
 	recovered=$(mosaik map status conf | sed -n 's/^conflict.\([0-9a-f]*\):.*serves clients$/\1/p')
 	eventually mosaik map resolve conf --discard "$recovered"
 	is_old() { [ "$(mosaik map get conf k)" = old ]; }
@@ -89,7 +108,7 @@ is_not_served() { grep "map 'conf' is not served here, because it was recovered 
 	mosaik map put conf k again -w "$(scaled 20)"
 }
 
-@test "removed hosts learn from the registry that a store was recovered, while its host is down" {
+@test "returning hosts learn from the registry that a store was recovered, while its host is down" {
 	three -t first
 	mosaik stream create orders --on first
 	for host in h4 h5; do start "$host" --expect 3; done
@@ -98,8 +117,7 @@ is_not_served() { grep "map 'conf' is not served here, because it was recovered 
 	mosaik stream recover orders --data h1 --from-survivors
 	start h1 --expect 3 -t first
 	mosaik produce --replicated orders -m new -w "$(scaled 20)"
-	for host in h2 h3; do eventually mosaik node remove "$host"; done
-	eventually has_column orders hosts h1
+	mosaik stream edit orders --keep 1G -w "$(scaled 20)" # returns when the record has the recovered history
 	stop h1
 	for host in h2 h3; do start "$host" --expect 3 -t first; done
 	for host in h2 h3; do eventually grep "stream 'orders' is not served here, because it was recovered" "$host.err"; done
@@ -210,4 +228,25 @@ is_not_served() { grep "map 'conf' is not served here, because it was recovered 
 	for host in h1 h2 h3; do start "$host" --expect 3; done
 	for host in h2 h3; do eventually is_not_served "$host"; done
 	[ "$(mosaik map get conf k -w "$(scaled 20)")" = new ]
+}
+
+@test "the stored samples of a recovery open whole, and the recovered histories serve" {
+	use_sample_network recovered
+	has_unseen() {
+		local old
+		old=$(mosaik map status "$1" | sed -n 's/^conflict.\([0-9a-f]*\): 10 commands, 3 voters.*does not serve$/\1/p')
+		[ "$(mosaik map dump "$1" --history "$old" | grep -c unseen)" = 8 ]
+	}
+	for sample in recovered-1 recovered-2; do
+		tar -xzf "$BATS_TEST_DIRNAME/../stores/$sample.tar.gz" --no-same-owner
+		for host in h1 h2 h3; do start "$host" --expect 3 --serve 'map plain'; done
+		for map in plain conf; do
+			eventually has_unseen "$map"
+			[ "$(mosaik map dump "$map" -w "$(scaled 20)")" = $'{"key":"k","value":"new"}\n{"key":"kept","value":"1"}' ]
+		done
+		[ "$(mosaik consume orders --from begin --to end -w "$(scaled 20)")" = $'before\nafter' ]
+		for host in h1 h2 h3; do stop "$host"; done
+		run -1 grep -E 'cannot read|damaged' h?.err
+		rm -r h1 h2 h3
+	done
 }

@@ -3,6 +3,7 @@
  */
 #include "tests/sim/group_operator.h"
 
+#include "consensus/member/group_role.h"
 #include "consensus/member/recovery.h"
 
 #define MISTAKES_MAX 10
@@ -246,6 +247,18 @@ static void recover_longest(struct group_operator *self)
 		start(world, place);
 }
 
+/* A member waits for the heir that it has met until it restarts, even if that history has lost all its disks. */
+static void restart_if_heir_is_lost(struct group_operator *self, size_t place)
+{
+	struct world *world = self->world;
+	struct profile history[GROUP_HISTORIES_MAX];
+
+	if (histories_at(self, place, history) != 1 || !group_role_has_heir(world->place[place].group))
+		return;
+	world_crash(world, place, false);
+	start(world, place);
+}
+
 void operator_repair(struct group_operator *self)
 {
 	struct world *world = self->world;
@@ -261,6 +274,8 @@ void operator_repair(struct group_operator *self)
 		upgrade_all(world);
 	release_upgrade_excluded(world);
 	resolve(self);
+	for (size_t place = 0; place < places(self) && world->now > self->healed_at + PATIENCE; place++)
+		restart_if_heir_is_lost(self, place);
 	if (oracle_is_damaged(world->oracle) && world->now > self->led_at + PATIENCE) {
 		self->led_at = world->now;
 		recover_longest(self);

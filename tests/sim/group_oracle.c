@@ -366,6 +366,7 @@ void oracle_look(struct oracle *oracle, size_t place)
 	if (shadow->commit > commit)
 		oracle_committed(oracle, place, commit, shadow->commit);
 	check_state(oracle, place);
+	oracle_check_heirs(oracle, place);
 }
 
 /* ---- commands ---- */

@@ -83,6 +83,7 @@ uint64_t oracle_short(const void *bytes);      /* eight bytes as a number */
 
 size_t oracle_history_of(struct oracle *oracle, const struct id *lineage);   /* as oracle_history, but adds a new one */
 void oracle_dissolved(struct oracle *oracle, size_t place, const struct group_fact *fact);
+void oracle_check_heirs(struct oracle *oracle, size_t place);
 void oracle_check_archives(struct oracle *oracle);
 void oracle_committed(struct oracle *oracle, size_t place, uint64_t from, uint64_t to);   /* indices from+1 .. to */
 /* Reads an entry of this member's log by its index. Returns false if the shadow does not have it, or no longer. */

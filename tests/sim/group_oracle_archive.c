@@ -161,6 +161,24 @@ static void check_veto(struct oracle *oracle, size_t place, const struct history
 			place, own - shared);
 }
 
+/* I29. A history that is frozen or being left keeps the verdict that it had. */
+void oracle_check_heirs(struct oracle *oracle, size_t place)
+{
+	const struct place *member = &oracle->world->place[place];
+	struct profile profile[GROUP_HISTORIES_MAX];
+
+	if (oracle->world->saw[SAW_RECOVERED] == 0 || group_redirects(member->group))
+		return;
+	size_t count = group_histories(member->group, profile);
+
+	for (size_t i = 1; i < count && !profile[0].frozen; i++) {
+		const struct history *rival = find(oracle, &profile[i].lineage);
+
+		if (rival && rival->parent == &oracle->history[member->shadow.history] && !profile[i].frozen && !profile[i].ending)
+			world_fail(oracle->world, "I29: member %zu serves a history that `recover` has left behind", place);
+	}
+}
+
 /* I23: histories never dissolve into each other in a cycle. */
 static void check_cycle(struct oracle *oracle, size_t place, struct history *ours, const struct history *other)
 {

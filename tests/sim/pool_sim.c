@@ -241,7 +241,6 @@ void pool_sim_start(struct sim_pool_host *host)
 		if (host->disk.directory[n].placement.record.generation != 0)
 			pool_agent_add_copy(&host->agent, &host->disk.directory[n].placement);
 	host->is_up = true;
-	host->started_at = host->sim->now;
 	host->read_history = 0;
 	host->room = pool_sim_measure(host);
 	pool_sim_trace(host, "starts", POOL_SIM_STORES);

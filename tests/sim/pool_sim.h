@@ -2,8 +2,8 @@
  * pool_sim.h - daemons of a pool, with the real agent, registry and plan. Raft is modelled: each copy of a store has a log, and
  * a leader commits while a majority of the voters in its log is open on its side of the network.
  *
- * All logs of a run are paths in one tree of entries. It forks only after a rollback. The oracle calls one path of each store
- * the trunk; a write on it must survive, and a write beside it needs an excuse.
+ * All logs of a run are paths in one tree of entries. It forks only after a rollback or `recover`. The oracle calls one
+ * path of each store the trunk; a write on it must survive, and a write beside it needs an excuse.
  */
 #ifndef SIM_POOL_SIM_H
 #define SIM_POOL_SIM_H
@@ -26,8 +26,8 @@
 enum sim_excuse {
 	EXCUSE_NONE,
 	EXCUSE_ROLLED_BACK, /* the majority that had it, or that confirmed it, was rolled back or wiped */
-	EXCUSE_ISOLATED, /* an outdated sole voter confirmed it, which had campaigned without a registry */
-	EXCUSE_UNRECORDED, /* likewise, with a registry that had lost the change of voters, or had yet to receive it */
+	EXCUSE_UNRECORDED, /* an outdated sole voter confirmed it; its registry had lost the move, or had yet to receive it */
+	EXCUSE_RECOVERED, /* `recover` left it behind, or the old history confirmed it before it could learn of that */
 	EXCUSES
 };
 
@@ -41,7 +41,8 @@ struct sim_entry {
 	struct sim_entry *parent; /* NULL: it is the first of its log */
 	struct sim_entry *older; /* the previous one of this store, on any path */
 	size_t store;
-	uint64_t history, index;
+	struct id history;
+	uint64_t index;
 	msec time;
 	uint64_t writes;
 	struct pool_size size;
@@ -53,6 +54,7 @@ struct sim_entry {
 	struct sim_voter voter[POOL_REPLICAS_MAX];
 	size_t voters;
 	enum sim_excuse excuse;
+	bool is_recovery; /* `recover` wrote it */
 	bool is_stray; /* it was appended beside the trunk */
 };
 
@@ -78,11 +80,13 @@ struct sim_replica {
 	struct sim_pool_host *leader; /* NULL: none */
 	enum raft_sole_voter sole_voter;
 	struct store_settings added; /* of a leader: for its next entry */
+	struct heir heir; /* according to the agent */
 	uint8_t handover, floor;
 	enum pool_departure departure;
 	unsigned dismissed; /* of a leader: a bit for each voter that it must remove */
 	enum sim_excuse excuse; /* of a leader: for its entries beside the trunk */
 	msec condemned_at; /* since when it has reached a daemon with its tombstone; 0: it does not */
+	msec informed_at; /* since when its daemon has had a registry that names the heir; 0: it has none */
 };
 
 struct sim_pool_task {
@@ -98,7 +102,6 @@ struct sim_pool_host {
 	size_t side; /* of a partition */
 	struct pool_size capacity;
 	struct pool_room room; /* as of its last turn */
-	msec started_at;
 	uint64_t read_history; /* of the registry at the last linearizable read of this run; 0: there was none */
 	struct sim_pool_disk disk;
 	bool has_line[POOL_SIM_STORES];
@@ -134,8 +137,10 @@ struct sim_store {
 	struct sim_entry *head; /* of the trunk */
 	struct sim_entry *kept; /* the longest log of the trunk that was set aside */
 	struct sim_entry *newest; /* on any path */
+	struct sim_entry *recovery; /* the latest one; NULL: there was none */
 	struct sim_notice pending, recorded; /* the latter has lasted long enough to be in that registry */
 	bool has_forked; /* or its trunk has lost entries */
+	bool has_lost_heir; /* a disk was wiped or rolled back after the recovery */
 	bool may_be_deleted; /* a forced destroy was requested */
 	bool may_be_checked; /* another destroy was requested */
 	bool is_doomed; /* a host has deleted its copy for a destroy */
@@ -146,6 +151,8 @@ struct sim_store {
 struct sim_pool_tally {
 	uint64_t handovers, given_up, oversized, forks, set_aside, leftovers, recoveries;
 	uint64_t writes[EXCUSES]; /* set by pool_oracle_check_writes */
+	uint64_t redirected; /* commands that a history refused because of its heir */
+	uint64_t heir_leaders; /* changes of that field in a record */
 	uint64_t late_writes; /* of destroyed stores that reached no tombstone */
 };
 
@@ -210,12 +217,14 @@ bool pool_log_has_voter(const struct sim_entry *last, uint64_t incarnation);
 bool pool_group_is_member(const struct sim_pool_host *host, size_t n);
 bool pool_group_leads(const struct sim_pool_host *host, size_t n);
 bool pool_group_is_split(const struct sim_pool_host *host, size_t n); /* it reaches a member with a conflicting log */
-struct sim_pool_host *pool_group_trunk_leader(struct pool_sim *sim, size_t n); /* NULL: none */
+bool pool_group_has_heir(const struct sim_pool_host *host, size_t n); /* like group_role_has_heir */
+struct sim_pool_host *pool_group_trunk_leader(struct pool_sim *sim, size_t n); /* NULL: none serves clients */
 void pool_group_turn(struct pool_sim *sim, size_t n);
 void pool_group_write(struct sim_pool_host *client, size_t n, enum sim_write kind); /* it may be refused */
 /* Returns the index of the edit, or 0 if it was refused. */
 uint64_t pool_group_edit(struct sim_pool_host *client, size_t n, const struct store_settings *edit);
-void pool_group_recover(struct sim_pool_host *host, size_t n); /* begins a history in which it is the sole voter */
+/* Stops the host, begins a history in which it is the sole voter, and starts it again. */
+void pool_group_recover(struct sim_pool_host *host, size_t n);
 
 /* ---- pool_sim_room.c: disks and memory budgets ---- */
 
@@ -245,6 +254,7 @@ struct sim_directory *pool_served_leftover(struct sim_pool_host *host, size_t n)
 
 void pool_oracle_on_election(struct sim_pool_host *leader, size_t n); /* before its first entry; its followers are set */
 void pool_oracle_on_entry(struct sim_pool_host *leader, struct sim_entry *entry);
+void pool_oracle_on_recovery(struct sim_pool_host *host, struct sim_entry *entry); /* in place of pool_oracle_on_entry */
 void pool_oracle_on_turn(struct pool_sim *sim, size_t n);
 void pool_oracle_on_plan(struct pool_sim *sim, const struct pool_record *before, const struct pool_record *after);
 void pool_oracle_on_erase(struct sim_pool_host *host, size_t n, enum pool_erasure erasure);

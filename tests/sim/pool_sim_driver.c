@@ -107,12 +107,16 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	status.leads = own->leader == host;
 	status.is_unused = status.leads && last->writes == 0;
 	status.size = last->size;
-	bytes_put_be64(status.history.byte, last->history);
+	status.history = last->history;
 	status.last = last->index;
 	status.log = (struct pool_log){last->index, u64_max(last->configuration, last->edited), last->settings,
 		host->sim->capabilities != 0};
 	status.is_sole_voter = last->voters == 1 && !status.has_no_vote;
-	status.rival = pool_group_is_split(host, index_of(host, own)) ? RIVAL_CONFLICTS : RIVAL_NONE;
+	status.is_just_recovered = last->is_recovery;
+	if (pool_group_has_heir(host, index_of(host, own)))
+		status.rival = RIVAL_IS_HEIR;
+	else if (pool_group_is_split(host, index_of(host, own)))
+		status.rival = RIVAL_CONFLICTS;
 	status.is_final = last->is_final;
 	status.is_complete = own->leader != NULL;
 	return status;
@@ -164,12 +168,13 @@ static void set_sole_voter(void *self, void *replica, enum raft_sole_voter setti
 	((struct sim_replica *)replica)->sole_voter = setting;
 }
 
-/* The model recovers a store only after the faults, from its best copy. */
 static void set_heir(void *self, void *replica, const struct heir *heir)
 {
-	(void)replica;
-	pool_sim_require(((struct sim_pool_host *)self)->sim, id_is_zero(&heir->lineage),
+	struct sim_pool_host *host = self;
+
+	pool_sim_require(host->sim, id_is_zero(&heir->lineage) || host->sim->store[index_of(host, replica)].recovery,
 		"a history without a recovery is an heir");
+	((struct sim_replica *)replica)->heir = *heir;
 }
 
 static void set_floor(void *self, void *replica, uint8_t voters)
@@ -319,7 +324,7 @@ static void set_leftover_aside(struct sim_pool_host *host, const struct pool_rec
 	struct sim_directory *leftover = pool_served_leftover(host, pool_sim_find(host->sim, record->generation));
 	const struct id own = pool_trust_own_history(record, &host->disk.key);
 
-	if (!leftover || (leftover->last && leftover->last->history == bytes_get_be64(own.byte)))
+	if (!leftover || (leftover->last && id_equal(&leftover->last->history, &own)))
 		return;
 	pool_oracle_on_set_aside(host, (size_t)(leftover - host->disk.directory));
 	*leftover = (struct sim_directory){0};

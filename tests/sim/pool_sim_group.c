@@ -1,6 +1,7 @@
 /* pool_sim_group.c - elections, replication and changes of voters in the stores of pool_sim.h. Every entry commits at once. */
 #include <string.h>
 
+#include "consensus/lineage/lineage_id.h"
 #include "core/base/memory.h"
 #include "tests/sim/pool_sim.h"
 
@@ -58,10 +59,37 @@ bool pool_group_is_split(const struct sim_pool_host *host, size_t n)
 	return false;
 }
 
+static bool is_of_heir(const struct sim_pool_host *host, const struct heir *heir)
+{
+	for (size_t i = 0; i < heir->hosts; i++)
+		if (id_equal(&heir->host[i], &host->disk.key))
+			return true;
+	return false;
+}
+
+bool pool_group_has_heir(const struct sim_pool_host *host, size_t n)
+{
+	const struct sim_entry *last = last_of(host, n);
+	const struct heir *recorded = &host->replica[n].heir;
+
+	if (!last || !host->sim->store[n].recovery)
+		return false;
+	bool is_claimed = lineage_id_descends_from(&recorded->lineage, &last->history);
+
+	POOL_SIM_EACH_HOST (other, host->sim) {
+		if (!pool_sim_reaches(host, other) || !pool_group_is_member(other, n) || !last_of(other, n))
+			continue;
+		if (lineage_id_descends_from(&last_of(other, n)->history, &last->history))
+			return true;
+		is_claimed &= !is_of_heir(other, recorded) || !id_equal(&last_of(other, n)->history, &last->history);
+	}
+	return is_claimed;
+}
+
 struct sim_pool_host *pool_group_trunk_leader(struct pool_sim *sim, size_t n)
 {
 	POOL_SIM_EACH_HOST (host, sim)
-		if (pool_group_leads(host, n) && last_of(host, n) == sim->store[n].head)
+		if (pool_group_leads(host, n) && last_of(host, n) == sim->store[n].head && !pool_group_has_heir(host, n))
 			return host;
 	return NULL;
 }
@@ -74,6 +102,7 @@ static struct sim_entry next_entry(const struct sim_pool_host *leader, size_t n)
 
 	entry.parent = last;
 	entry.index++;
+	entry.is_recovery = false;
 	return entry;
 }
 
@@ -96,14 +125,21 @@ static void catch_up(struct sim_pool_host *host, struct sim_entry *last)
 	directory->is_restored &= last != host->sim->store[last->store].head;
 }
 
-static void append(struct sim_pool_host *leader, const struct sim_entry *content)
+static struct sim_entry *add_entry(struct pool_sim *sim, const struct sim_entry *content)
 {
-	size_t n = content->store;
-	struct sim_store *store = &leader->sim->store[n];
+	struct sim_store *store = &sim->store[content->store];
 	struct sim_entry *entry = memory_copy(content, sizeof *content);
 
 	entry->older = store->newest;
 	store->newest = entry;
+	return entry;
+}
+
+static void append(struct sim_pool_host *leader, const struct sim_entry *content)
+{
+	size_t n = content->store;
+	struct sim_entry *entry = add_entry(leader->sim, content);
+
 	pool_oracle_on_entry(leader, entry);
 	POOL_SIM_EACH_FOLLOWER (host, leader, n) {
 		if (host == leader || !entry->parent)
@@ -201,6 +237,14 @@ static void campaign(struct sim_pool_host *host, size_t n)
 	append(host, &entry);
 }
 
+static struct id unique_id(struct pool_sim *sim)
+{
+	struct id id = {{0}};
+
+	bytes_put_be64(id.byte, ++sim->serial);
+	return id;
+}
+
 static void bootstrap(struct sim_pool_host *host, size_t n)
 {
 	struct sim_entry entry = next_entry(host, n);
@@ -220,7 +264,9 @@ static void bootstrap(struct sim_pool_host *host, size_t n)
 			add_voter(&entry, voter_of(other, n));
 			set_leader(other, n, host);
 		}
-	entry.history = ++host->sim->serial;
+	const struct id random = unique_id(host->sim);
+
+	entry.history = lineage_id_new(&random, (msec)host->sim->serial);
 	pool_oracle_on_election(host, n);
 	append_voters(host, &entry);
 }
@@ -228,13 +274,21 @@ static void bootstrap(struct sim_pool_host *host, size_t n)
 void pool_group_recover(struct sim_pool_host *host, size_t n)
 {
 	struct sim_entry entry = next_entry(host, n);
+	struct sim_directory *directory = &host->disk.directory[n];
+	const struct id random = unique_id(host->sim);
 
-	entry.history = ++host->sim->serial;
+	pool_sim_crash(host);
+	directory->incarnation = entry.digest = ++host->sim->serial;
+	entry.history = lineage_id_fork(&random, &(struct lineage_point){entry.history, entry.writes, {{0}}});
+	entry.configuration = entry.index;
+	entry.is_recovery = true;
 	entry.voters = 0;
 	add_voter(&entry, voter_of(host, n));
+	directory->last = add_entry(host->sim, &entry);
+	directory->is_restored = false;
 	pool_sim_trace(host, "is recovered", n);
-	set_leader(host, n, host);
-	append_voters(host, &entry);
+	pool_oracle_on_recovery(host, directory->last);
+	pool_sim_start(host);
 	host->sim->tally.recoveries++;
 }
 
@@ -400,8 +454,12 @@ static struct sim_pool_host *find_leader(struct sim_pool_host *client, size_t n)
 	pool_group_turn(client->sim, n);
 	struct sim_pool_host *leader = client->replica[n].leader;
 
-	return leader && pool_group_leads(leader, n) && has_majority(leader, n) && !last_of(leader, n)->is_final ? leader
-														 : NULL;
+	if (!leader || !pool_group_leads(leader, n) || !has_majority(leader, n) || last_of(leader, n)->is_final)
+		return NULL;
+	bool redirects = pool_group_has_heir(leader, n);
+
+	client->sim->tally.redirected += redirects;
+	return redirects ? NULL : leader;
 }
 
 uint64_t pool_group_edit(struct sim_pool_host *client, size_t n, const struct store_settings *edit)

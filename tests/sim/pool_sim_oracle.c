@@ -7,6 +7,7 @@
 #define PLANNED_WITHIN 2000 /* the planner knows the size of a store */
 #define OBEYED_WITHIN 1000 /* every replica acts on an edit */
 #define CLOSED_WITHIN 2000 /* a daemon has closed a store that a daemon within reach has buried */
+#define YIELDED_WITHIN 1000 /* a history has stopped serving, once its daemon's registry names the heir */
 
 static bool is_write(const struct sim_entry *entry)
 {
@@ -76,10 +77,34 @@ static enum sim_excuse excuse_sole_voter(const struct sim_pool_host *host, size_
 	const struct sim_notice *recorded = &host->sim->store[n].recorded;
 
 	if (host->read_history == 0)
-		return host->sim->now >= host->started_at + POOL_SOLE_WAIT ? EXCUSE_ISOLATED : EXCUSE_NONE;
+		return EXCUSE_NONE;
 	return recorded->registry == host->read_history && recorded->configuration > (last ? last->index : 0)
 		? EXCUSE_NONE
 		: EXCUSE_UNRECORDED;
+}
+
+static bool is_left_behind(const struct sim_store *store, const struct sim_entry *last)
+{
+	return last && store->recovery && !id_equal(&last->history, &store->recovery->history);
+}
+
+/* The operator accepts the loss of all that the survivor lacks. */
+void pool_oracle_on_recovery(struct sim_pool_host *host, struct sim_entry *entry)
+{
+	struct sim_store *store = &host->sim->store[entry->store];
+
+	for (struct sim_entry *each = store->newest; each; each = each->older) {
+		each->is_stray = !pool_log_contains(entry, each);
+		if (each->is_stray && each->excuse == EXCUSE_NONE)
+			each->excuse = EXCUSE_RECOVERED;
+	}
+	entry->time = host->sim->now;
+	entry->excuse = EXCUSE_NONE;
+	store->has_forked |= store->head != entry->parent;
+	store->head = store->recovery = entry;
+	store->recorded = store->pending = (struct sim_notice){0};
+	store->may_have_survivors = true;
+	store->has_lost_heir = false;
 }
 
 void pool_oracle_on_election(struct sim_pool_host *leader, size_t n)
@@ -94,7 +119,7 @@ void pool_oracle_on_election(struct sim_pool_host *leader, size_t n)
 		has_restored |= host->replica[n].leader == leader && host->disk.directory[n].is_restored;
 	pool_sim_require(sim, last || !store->newest || has_restored, "a generation was bootstrapped twice");
 	*excuse = last && last->is_stray ? last->excuse : EXCUSE_NONE;
-	if (continues_trunk(store, last) || (last && last->is_stray))
+	if (continues_trunk(store, last) || (last && last->is_stray) || is_left_behind(store, last))
 		return;
 	pool_sim_trace(leader, "forks", n);
 	sim->tally.forks++;
@@ -119,6 +144,14 @@ static void check_late_write(struct sim_pool_host *leader, size_t n)
 	sim->tally.late_writes++;
 }
 
+static void check_abandoned_write(const struct sim_pool_host *leader, size_t n)
+{
+	msec informed_at = leader->replica[n].informed_at;
+
+	pool_sim_require(leader->sim, informed_at == 0 || leader->sim->now < informed_at + YIELDED_WITHIN,
+		"a history has confirmed a write although the registry has its heir");
+}
+
 void pool_oracle_on_entry(struct sim_pool_host *leader, struct sim_entry *entry)
 {
 	struct pool_sim *sim = leader->sim;
@@ -128,14 +161,20 @@ void pool_oracle_on_entry(struct sim_pool_host *leader, struct sim_entry *entry)
 	entry->time = sim->now;
 	entry->is_stray = !continues_trunk(store, parent);
 	entry->excuse = entry->is_stray ? leader->replica[entry->store].excuse : EXCUSE_NONE;
-	if (!entry->is_stray)
+	if (!entry->is_stray) {
 		store->head = entry;
+	} else if (is_left_behind(store, entry)) {
+		entry->excuse = EXCUSE_RECOVERED;
+		store->has_forked = true;
+		if (is_write(entry))
+			check_abandoned_write(leader, entry->store);
+	}
 	if (is_write(entry) && store->is_destroyed)
 		check_late_write(leader, entry->store);
 	else if (is_write(entry))
 		pool_sim_require(sim, !entry->is_stray || entry->excuse != EXCUSE_NONE,
-			"an outdated sole voter has confirmed a write although it could read the registry");
-	if (parent && parent->history == entry->history && entry->voters < parent->voters)
+			"an outdated sole voter has confirmed a write that a read of the registry would have prevented");
+	if (parent && id_equal(&parent->history, &entry->history) && entry->voters < parent->voters)
 		pool_sim_require(sim, entry->voters >= replicas_of(sim, entry),
 			"a move has left a store with fewer voters than its replicas");
 }
@@ -150,6 +189,18 @@ static void watch_tombstone(struct sim_pool_host *host, size_t n)
 		is_condemned |= pool_sim_reaches(host, other) &&
 			tombstones_have(&other->agent.memory.tombstones, sim->store[n].generation);
 	replica->condemned_at = !is_condemned ? 0 : replica->condemned_at != 0 ? replica->condemned_at : sim->now;
+}
+
+static void watch_heir(struct sim_pool_host *host, size_t n)
+{
+	const struct sim_store *store = &host->sim->store[n];
+	const struct sim_registry *registry = &host->sim->registry[host->side];
+	struct sim_replica *replica = &host->replica[n];
+
+	if (store->has_lost_heir || store->recorded.registry == 0 || host->history != store->recorded.registry)
+		replica->informed_at = 0;
+	else if (replica->informed_at == 0 && registry->history == host->history && host->applied == registry->count)
+		replica->informed_at = host->sim->now;
 }
 
 void pool_oracle_on_turn(struct pool_sim *sim, size_t n)
@@ -168,6 +219,9 @@ void pool_oracle_on_turn(struct pool_sim *sim, size_t n)
 	POOL_SIM_EACH_HOST (host, sim)
 		if (store->is_destroyed && host->replica[n].is_open && host->disk.directory[n].placement.record.generation != 0)
 			watch_tombstone(host, n);
+	POOL_SIM_EACH_HOST (host, sim)
+		if (store->recovery && host->replica[n].is_open)
+			watch_heir(host, n);
 }
 
 /* ---- moves and deletions ---- */
@@ -179,6 +233,7 @@ void pool_oracle_on_plan(struct pool_sim *sim, const struct pool_record *before,
 
 	pool_sim_require(sim, after->spec.quota >= before->spec.quota || !head || sim->store[head->store].has_forked,
 		"a setting has returned to an older value");
+	sim->tally.heir_leaders += !id_equal(&before->heir_leader, &after->heir_leader);
 	while (head && head->time + PLANNED_WITHIN > sim->now)
 		head = head->parent;
 	POOL_SIM_EACH_HOST (host, sim) {
@@ -284,6 +339,7 @@ void pool_oracle_on_disk_loss(struct pool_sim *sim)
 			entry = entry->parent)
 			entry->excuse = entry->excuse != EXCUSE_NONE ? entry->excuse : EXCUSE_ROLLED_BACK;
 		shorten_trunk(sim, store);
+		store->has_lost_heir = true;
 	}
 }
 

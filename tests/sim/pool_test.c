@@ -28,7 +28,8 @@ enum {
 	WITH_REMOVALS = 8,
 	WITH_SERVE_LINES = 16,
 	WITH_SMALL_HOSTS = 32,
-	WITH_ALL = 63
+	WITH_RECOVERIES = 64,
+	WITH_ALL = 127
 };
 
 enum {
@@ -57,7 +58,8 @@ enum {
 	EDITS,
 	EDITS_IN_MOVES,
 	FORKS,
-	ISOLATED_WRITES,
+	ABANDONED_WRITES,
+	REDIRECTED,
 	UNRECORDED_WRITES,
 	LATE_WRITES,
 	COUNTERS
@@ -88,7 +90,8 @@ static const char *const counter_name[COUNTERS] = {[CREATED] = "creations",
 	[EDITS] = "edits",
 	[EDITS_IN_MOVES] = "edits during a move",
 	[FORKS] = "forked logs",
-	[ISOLATED_WRITES] = "writes of outdated sole voters without a registry",
+	[ABANDONED_WRITES] = "writes that a recovery left behind",
+	[REDIRECTED] = "commands refused because of an heir",
 	[UNRECORDED_WRITES] = "writes of outdated sole voters with an outdated registry",
 	[LATE_WRITES] = "writes of destroyed stores that had no tombstone yet"};
 
@@ -341,6 +344,24 @@ static void partition(struct pool_run *run, struct sim_pool_host *host)
 	run->count[SPLIT]++;
 }
 
+/* The operator takes the other hosts for dead. Sometimes the sides then change, so that only the heir has the registry. */
+static void recover_cut_off(struct pool_run *run, struct sim_pool_host *host)
+{
+	struct pool_sim *sim = run->sim;
+	size_t n = sim->stores > 0 ? draw(run, sim->stores) : 0;
+
+	if (!host->is_up || host->side == 0 || sim->capabilities == 0 || !pool_group_is_member(host, n) ||
+		host->disk.directory[n].placement.record.generation == 0 || !host->disk.directory[n].last ||
+		host->replica[n].leader || sim->store[n].recovery)
+		return;
+	pool_group_recover(host, n);
+	if (sim->registry[1].history != 0 || draw(run, 2) == 0)
+		return;
+	POOL_SIM_EACH_HOST (each, sim)
+		each->side = each != host && each->disk.directory[n].last;
+	pool_sim_trace(host, "has the registry, and the old hosts are cut off from", n);
+}
+
 static void heal(const struct pool_run *run)
 {
 	size_t kept = run->sim->registry[1].history != 0 ? draw(run, 2) : 0;
@@ -394,6 +415,8 @@ static void inject_fault(struct pool_run *run)
 		restore_host(run, host);
 	else if (strikes(run, WITH_REMOVALS, 2))
 		remove_host(run, host);
+	else if (strikes(run, WITH_RECOVERIES, 100))
+		recover_cut_off(run, host);
 	else if (strikes(run, 0, 5))
 		host->is_disk_full = draw(run, 5) == 0;
 	else if (strikes(run, 0, 14))
@@ -451,6 +474,7 @@ static void rescue_store(struct pool_sim *sim, size_t n)
 	POOL_SIM_EACH_HOST (host, sim)
 		if (store->head && pool_group_is_member(host, n) && host->disk.directory[n].last == store->head) {
 			pool_group_recover(host, n);
+			stay_calm(sim); /* the other stores of that host have restarted too */
 			return;
 		}
 	pool_oracle_check_writes(sim, n);
@@ -536,10 +560,10 @@ static void end_faults(struct pool_sim *sim)
 	pool_sim_advance(sim, POOL_REFUSED_FOR);
 	stay_calm(sim);
 	finish_adoptions(sim);
-	for (size_t n = 0; n < sim->stores; n++) {
+	for (size_t n = 0; n < sim->stores; n++)
 		pool_oracle_check_quorum(sim, n);
+	for (size_t n = 0; n < sim->stores; n++)
 		rescue_store(sim, n);
-	}
 	for (size_t round = 0; round < 3; round++) {
 		finish_adoptions(sim);
 		stay_calm(sim);
@@ -559,13 +583,15 @@ static void lose_hosts(struct pool_run *run)
 	size_t entries = sim->registry[0].count;
 	struct pool_record record;
 
+	sim->tally.heir_leaders = 0; /* the new leader of a recovered store writes its record */
 	for (size_t n = 0; n < registry_count(registry); n++)
 		run->count[REPAIRS] += registry_at(registry, n, &record) && record.spec.replicas > 1 &&
 			pool_record_find(&record, &dead->disk.key) < record.hosts;
 	pool_sim_crash(dead);
 	pool_sim_crash(dead - 1);
 	stay_calm(sim);
-	pool_sim_require(sim, sim->registry[0].count == entries, "a repair has begun while a third of the pool was absent");
+	pool_sim_require(sim, sim->registry[0].count <= entries + sim->tally.heir_leaders,
+		"a repair has begun while a third of the pool was absent");
 	pool_sim_start(dead - 1);
 	stay_calm(sim);
 	for (size_t n = 0; n < registry_count(registry); n++)
@@ -586,7 +612,8 @@ static void count_tally(uint64_t *count, const struct sim_pool_tally *tally)
 	count[FORKS] += tally->forks;
 	count[KEPT_WRITES] += tally->writes[EXCUSE_NONE];
 	count[ROLLED_BACK_WRITES] += tally->writes[EXCUSE_ROLLED_BACK];
-	count[ISOLATED_WRITES] += tally->writes[EXCUSE_ISOLATED];
+	count[ABANDONED_WRITES] += tally->writes[EXCUSE_RECOVERED];
+	count[REDIRECTED] += tally->redirected;
 	count[UNRECORDED_WRITES] += tally->writes[EXCUSE_UNRECORDED];
 	count[LATE_WRITES] += tally->late_writes;
 }

@@ -5,7 +5,7 @@
 #include "cmd/shared/options/options.h"
 #include "stores/pool/pool_request.h"
 
-#define PLACEMENT_TEXT_SIZE 1536
+#define PLACEMENT_TEXT_SIZE 2304
 
 struct placement_error {
 	int status;

@@ -1,8 +1,8 @@
 /*
- * heir.h - keeps removed hosts from serving the history that `recover` has left behind.
+ * heir.h - keeps returning hosts from serving the history that `recover` has left behind.
  *
- * A recovered history of a placed store becomes the heir when an operator removes one of the store's hosts. Its ancestors then
- * redirect their clients, whatever their strength. They keep their data, and the conflict stays.
+ * A recovered history is the heir of its ancestors; the fork after a rollback is not. An ancestor that learns of its heir, from a
+ * profile or from the pool's registry, redirects its clients, whatever its strength. It keeps its data, and the conflict stays.
  *
  * The heir may be discarded, or give way. So a claim is void once one of its hosts is a member of the ancestor.
  */

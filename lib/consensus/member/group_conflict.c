@@ -82,7 +82,7 @@ static struct profile applied_profile(const struct group *group)
 		.redirects = group->redirects,
 		.ending = group->ending.is_delayed,
 		.restored = group->annex.status.is_restored,
-		.is_heir = id_equal(&group->lineage.recorded_heir.lineage, raft_lineage(group->raft)),
+		.is_heir = lineage_id_is_recovered(raft_lineage(group->raft)),
 	};
 }
 

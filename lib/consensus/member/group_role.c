@@ -238,6 +238,7 @@ struct group_copy group_role_copy(const struct group *group)
 	return (struct group_copy){.last = raft_last(group->raft),
 		.histories = group->lineage.rivals > 0 ? group_histories(group, histories) : 1,
 		.is_sole_voter = raft_election_is_sole_voter(group->raft),
+		.is_just_recovered = raft_election_is_just_recovered(group->raft),
 		.is_applied = is_applied(group)};
 }
 

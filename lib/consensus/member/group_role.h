@@ -127,6 +127,7 @@ struct group_copy {
 	uint64_t last; /* the index of the last entry */
 	size_t histories; /* ours, and those that conflict with it */
 	bool is_sole_voter;
+	bool is_just_recovered; /* it has had no leader since `recover` */
 	bool is_applied; /* the state has every user's command of the log */
 };
 

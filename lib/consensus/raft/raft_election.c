@@ -99,6 +99,15 @@ bool raft_election_is_sole_voter(const struct raft *raft)
 	return raft_config_quorum(raft, raft_config_effective(raft), own_vote) > 0;
 }
 
+/* A leader begins its term with a NOOP, so only `recover` begins one with a configuration. */
+bool raft_election_is_just_recovered(const struct raft *raft)
+{
+	const struct log_entry *last = raft_log_entry(&raft->log, raft_log_last(&raft->log));
+
+	return last && last->head.kind == ENTRY_CONFIGURATION &&
+		last->head.term > raft_log_term(&raft->log, last->head.index - 1);
+}
+
 bool raft_election_set_sole_voter(struct raft *raft, msec now, enum raft_sole_voter setting)
 {
 	if (raft->sole_voter == setting)

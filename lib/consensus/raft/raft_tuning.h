@@ -22,6 +22,7 @@ enum raft_sole_voter { SOLE_VOTER_LEADS, SOLE_VOTER_WAITS };
 /* With SOLE_VOTER_WAITS, such a leader steps down. Returns whether the setting has changed. */
 bool raft_election_set_sole_voter(struct raft *raft, msec now, enum raft_sole_voter setting);
 bool raft_election_is_sole_voter(const struct raft *raft); /* in the last configuration of the log */
+bool raft_election_is_just_recovered(const struct raft *raft); /* the log ends with the entry that `recover` wrote */
 
 /*
  * Returns the voter that ranks first by raft_options.rank_key, if this member leads in its place. Returns NULL unless the log

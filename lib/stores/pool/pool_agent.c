@@ -271,7 +271,7 @@ uint64_t pool_agent_memory(const struct pool_agent *agent)
 bool pool_agent_has_opened(const struct pool_agent *agent)
 {
 	TABLE_EACH (const struct pool_copy, copy, &agent->copies)
-		if (copy->phase == COPY_STORED)
+		if (copy->phase == COPY_STORED && !awaits_read_to_found(agent, copy))
 			return false;
 	return true;
 }

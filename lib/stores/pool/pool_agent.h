@@ -5,7 +5,8 @@
  *                                     ^         |
  *                                     +- HIDDEN <+   it may have been destroyed; see pool_gossip.h
  *
- * A copy that was on disk at the start begins as STORED, so it needs no registry. The agent has no I/O; its driver has.
+ * A copy that was on disk at the start begins as STORED, so only a sole voter needs the registry (pool_trust.h).
+ * The agent has no I/O; its driver has.
  */
 #ifndef POOL_POOL_AGENT_H
 #define POOL_POOL_AGENT_H
@@ -19,7 +20,7 @@
 #include "stores/pool/pool_trust.h"
 
 /* All times are in msec. */
-#define POOL_SOLE_WAIT 5000 /* for the registry, before the only replica of a store opens, or a sole voter leads */
+#define POOL_SOLE_WAIT 5000 /* for the registry, before the only replica of a store opens, and its wait is a fault */
 #define POOL_OUTDATED_AFTER 3000 /* until an outdated sole voter is a fault; it usually joins the others before */
 #define POOL_SUCCESSOR_WAIT 3000 /* from the first read, for another key with our host name to answer */
 #define POOL_STUCK_AFTER 30000 /* until a phase other than LIVE is a fault */
@@ -55,6 +56,7 @@ struct pool_copy {
 	enum pool_destruction destruction; /* from COPY_CLOSING on */
 	enum pool_erasure erasure; /* likewise */
 	struct pool_commit commit; /* the highest that its record has had */
+	bool was_recovered; /* its status had is_just_recovered in this run */
 	uint8_t handover; /* as last passed to hand_over */
 	msec stray_since; /* MSEC_NEVER: the registry explains the copy */
 	msec suspect_since; /* it is hidden, outdated, or has an heir; MSEC_NEVER: none of these */
@@ -101,7 +103,8 @@ enum pool_fault {
 	POOL_FAULT_STRAY,
 	POOL_FAULT_DISK,
 	POOL_FAULT_OUTDATED,
-	POOL_FAULT_REMOVED,
+	POOL_FAULT_UNCHECKED,
+	POOL_FAULT_RECOVERED,
 	POOL_FAULT_ANNOUNCED,
 	POOL_FAULT_UNCONFIRMED,
 	/* The rest concern records, so only the leader of the registry reports them. */
@@ -182,7 +185,7 @@ msec pool_agent_deadline(const struct pool_agent *agent);
 void pool_agent_report(struct pool_agent *agent, msec now, struct pool_size room);
 
 uint64_t pool_agent_memory(const struct pool_agent *agent); /* bytes on the heap */
-/* Whether every copy that was on disk at the start has been opened, or is being deleted. */
+/* Whether every copy that was on disk at the start has been opened, is being deleted, or needs the registry to open. */
 bool pool_agent_has_opened(const struct pool_agent *agent);
 bool pool_agent_is_new(const struct pool_agent *agent); /* it has never been settled under its key */
 /* Whether the daemon holds all stores of its host name. A new daemon must have read the registry for that. */

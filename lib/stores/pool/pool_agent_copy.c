@@ -73,12 +73,26 @@ void pool_agent_on_reopened(struct pool_agent *agent, msec now, uint64_t generat
 
 /* ---- one copy ---- */
 
+void pool_agent_note_unchecked(struct agent_pass *pass, const struct pool_copy *copy)
+{
+	msec reported_at = pass->agent->started_at + POOL_SOLE_WAIT;
+
+	if (pass->now >= reported_at)
+		note_fault(pass->agent, POOL_FAULT_UNCHECKED, &copy->placement.record.spec);
+	else
+		wake_at(pass->agent, reported_at);
+}
+
 static bool must_wait_to_open(struct agent_pass *pass, const struct pool_copy *copy)
 {
 	struct pool_agent *agent = pass->agent;
 	const struct pool_spec *spec = &copy->placement.record.spec;
 
-	/* It needs no other host to accept writes, and may have been destroyed while this host was removed. */
+	if (awaits_read_to_found(agent, copy)) {
+		pool_agent_note_unchecked(pass, copy);
+		return true;
+	}
+	/* It may have been destroyed while this host was removed. When it opens without a read, it answers only local reads. */
 	if (spec->replicas == 1 && agent->first_read_at == MSEC_NEVER && pass->now < agent->started_at + POOL_SOLE_WAIT) {
 		wake_at(agent, agent->started_at + POOL_SOLE_WAIT);
 		return true;
@@ -216,13 +230,9 @@ void pool_agent_refresh_placement(struct pool_agent *agent, struct pool_copy *co
 	bool is_founded = input->status.has_history || (record && record->phase != POOL_FOUNDING);
 	bool has_new_hosts = record && pool_record_find(record, &agent->self.peer) < record->hosts &&
 		(!same_hosts(record, &placement->record) || pool_log_replicas(input) != placement->record.spec.replicas);
-	bool is_new_heir = record && !id_is_zero(&record->heir) && id_equal(&record->heir, &input->status.history) &&
-		!id_equal(&record->heir, &placement->record.heir);
 
-	if (!has_new_hosts && !is_new_heir && !(is_founded && placement->record.phase == POOL_FOUNDING))
+	if (!has_new_hosts && !(is_founded && placement->record.phase == POOL_FOUNDING))
 		return;
-	if (is_new_heir)
-		placement->record.heir = record->heir;
 	if (has_new_hosts) {
 		placement->record.spec.replicas = pool_log_replicas(input);
 		placement->record.hosts = record->hosts;

@@ -59,6 +59,12 @@ static inline bool is_needed_here(const struct pool_agent *agent, const struct p
 	return record->phase != POOL_FOUNDING && !is_move_target(agent, record);
 }
 
+/* The only founder of a store would bootstrap it again if its disk is older than the first history. */
+static inline bool awaits_read_to_found(const struct pool_agent *agent, const struct pool_copy *copy)
+{
+	return copy->placement.is_founder && copy->placement.record.spec.replicas == 1 && agent->first_read_at == MSEC_NEVER;
+}
+
 static inline struct tombstone tombstone_of(const struct pool_record *record)
 {
 	return (struct tombstone){record->generation, record->changed_at, record->destruction};
@@ -73,6 +79,7 @@ void pool_agent_step_store(struct agent_pass *pass, const struct pool_record *re
 struct pool_copy *pool_agent_new_copy(struct pool_agent *agent, const struct pool_placement *placement, enum copy_phase phase);
 bool pool_agent_start_task(struct agent_pass *pass, struct pool_disk_task *task, const struct pool_spec *spec);
 void pool_agent_note_suspect(struct agent_pass *pass, struct pool_copy *copy, enum pool_fault fault, msec patience);
+void pool_agent_note_unchecked(struct agent_pass *pass, const struct pool_copy *copy); /* it waits for the first read */
 void pool_agent_advance_copy(struct agent_pass *pass, struct pool_copy *copy);
 /* A store that has had a history is live, whatever the registry says. */
 void pool_agent_refresh_placement(struct pool_agent *agent, struct pool_copy *copy, const struct step_input *input);

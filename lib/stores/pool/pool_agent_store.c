@@ -187,7 +187,7 @@ static struct step_input find_input(struct agent_pass *pass, const struct pool_r
 			!number_table_get(&agent->memory.unconfirmed, any->generation);
 	}
 	if (copy && copy->phase == COPY_OPEN) {
-		const struct heir heir = pool_trust_heir(input.stored, record);
+		const struct heir heir = pool_trust_heir(record);
 
 		agent->ops->set_heir(agent->driver, copy->replica, &heir);
 		input.status = agent->ops->inspect(agent->driver, copy->replica);
@@ -214,7 +214,9 @@ static void refuse_store(struct agent_pass *pass, uint64_t generation)
 static void review_trust(struct agent_pass *pass, struct pool_copy *copy, const struct step_input *input)
 {
 	struct pool_agent *agent = pass->agent;
-	bool awaits_read = agent->first_read_at == MSEC_NEVER && pass->now < agent->started_at + POOL_SOLE_WAIT;
+
+	copy->was_recovered |= input->status.is_just_recovered;
+	bool awaits_read = agent->first_read_at == MSEC_NEVER && !copy->was_recovered;
 
 	if (input->status.is_complete && !input->status.is_sole_voter)
 		copy->commit = (struct pool_commit){0}; /* it is current, so a higher index was that of a fork */
@@ -223,10 +225,10 @@ static void review_trust(struct agent_pass *pass, struct pool_copy *copy, const 
 
 	agent->ops->set_sole_voter(agent->driver, copy->replica,
 		awaits_read || is_outdated ? SOLE_VOTER_WAITS : SOLE_VOTER_LEADS);
-	if (awaits_read)
-		wake_at(agent, agent->started_at + POOL_SOLE_WAIT);
+	if (awaits_read && input->status.is_sole_voter && !is_outdated)
+		pool_agent_note_unchecked(pass, copy);
 	if (is_outdated || input->status.rival == RIVAL_IS_HEIR) {
-		pool_agent_note_suspect(pass, copy, is_outdated ? POOL_FAULT_OUTDATED : POOL_FAULT_REMOVED,
+		pool_agent_note_suspect(pass, copy, is_outdated ? POOL_FAULT_OUTDATED : POOL_FAULT_RECOVERED,
 			POOL_OUTDATED_AFTER);
 		wake_at(agent, pass->now + RETRY_AFTER);
 	} else {

@@ -17,7 +17,8 @@ struct pool_request pool_edit_request(const struct pool_spec *store, const struc
 	return request;
 }
 
-static size_t count_untagged(const struct registry *registry, const struct pool_record *record)
+/* Adds the hosts of the record that lack its tag to the census, and returns their number. */
+static size_t count_untagged(const struct registry *registry, const struct pool_record *record, struct pool_census *census)
 {
 	const struct pool_view view = pool_view_look(registry, &record->spec);
 	size_t count = 0;
@@ -25,7 +26,10 @@ static size_t count_untagged(const struct registry *registry, const struct pool_
 	for (const struct pool_candidate *each = view.candidate; each < view.candidate + view.count; each++) {
 		size_t at = pool_record_find(record, &each->peer);
 
-		count += each->obstacle == OBSTACLE_TAG && at < record->hosts && pool_host_stays(&record->host[at]);
+		if (each->obstacle != OBSTACLE_TAG || at == record->hosts || !pool_host_stays(&record->host[at]))
+			continue;
+		pool_plan_count(census, each, OBSTACLE_TAG);
+		count++;
 	}
 	return count;
 }
@@ -33,10 +37,9 @@ static size_t count_untagged(const struct registry *registry, const struct pool_
 bool pool_edit_has_hosts(const struct registry *registry, const struct pool_record *edited, const char *old_tag,
 	struct pool_census *census)
 {
-	size_t untagged = strcmp(edited->spec.tag, old_tag) != 0 ? count_untagged(registry, edited) : 0;
-
 	(void)move_count_targets(registry, edited, census);
-	census->daemons[OBSTACLE_TAG] += untagged;
+	size_t untagged = strcmp(edited->spec.tag, old_tag) != 0 ? count_untagged(registry, edited, census) : 0;
+
 	census->daemons[OBSTACLE_NONE] += pool_record_count_staying(edited) - untagged;
 	return census->daemons[OBSTACLE_NONE] >= edited->spec.replicas;
 }

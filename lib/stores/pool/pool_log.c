@@ -1,6 +1,7 @@
 /* pool_log.c - see pool_log.h. */
 #include "stores/pool/pool_log.h"
 
+#include "consensus/lineage/lineage_id.h"
 #include "core/base/minmax.h"
 #include "stores/pool/pool_settings.h"
 
@@ -27,13 +28,26 @@ static bool is_current(const struct pool_log *log, const struct pool_record *rec
 	return record->index >= log->changed_index && store_settings_differences(&log->settings, &copied) == 0;
 }
 
+static bool lacks_heir(const struct step_input *input, const struct pool_record *record)
+{
+	return lineage_id_is_recovered(&input->status.history) && !id_equal(&record->heir_leader, &input->self->peer);
+}
+
+static bool inherits(const struct replica_status *status, const struct pool_record *record)
+{
+	return id_is_zero(&record->history) ? lineage_id_is_recovered(&status->history)
+					    : lineage_id_descends_from(&status->history, &record->history);
+}
+
 static bool may_replace(const struct step_input *input, const struct pool_record *record)
 {
 	const struct replica_status *status = &input->status;
 
 	if (!id_equal(&record->history, &status->history))
-		return status->rival == RIVAL_NONE;
-	return record->index <= status->log.index ? !is_current(&status->log, record) : input->has_outlasted_record;
+		return status->rival == RIVAL_NONE || inherits(status, record);
+	if (record->index > status->log.index)
+		return input->has_outlasted_record;
+	return !is_current(&status->log, record) || lacks_heir(input, record);
 }
 
 static void copy_settings(const struct replica_status *status, struct pool_record *record)
@@ -46,10 +60,16 @@ static void copy_settings(const struct replica_status *status, struct pool_recor
 	record->spec.capacity = founded.capacity;
 	record->capacity = settings.capacity;
 	record->has_default_replicas &= !store_settings_has(&status->log.settings, SETTING_REPLICAS);
-	if (!id_equal(&record->heir, &status->history))
-		record->heir = (struct id){{0}};
 	record->history = status->history;
 	record->index = status->log.index;
+}
+
+static void name_heir(const struct step_input *input, struct pool_record *record)
+{
+	bool is_heir = lineage_id_is_recovered(&input->status.history);
+
+	record->heir = is_heir ? input->status.history : (struct id){{0}};
+	record->heir_leader = is_heir ? input->self->peer : (struct id){{0}};
 }
 
 bool pool_log_is_behind_record(const struct step_input *input)
@@ -69,6 +89,7 @@ enum pool_action pool_log_step(const struct step_input *input, struct pool_recor
 	if (!may_replace(input, record))
 		return ACTION_KEEP;
 	copy_settings(&input->status, record);
+	name_heir(input, record);
 	return ACTION_WRITE;
 }
 

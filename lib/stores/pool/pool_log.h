@@ -5,6 +5,8 @@
  * the log's settings into the record, with its history and its applied index. Within a history the higher index wins, so a
  * deposed leader cannot put older values back. A copy from another history is replaced only while there is no conflict. So is a
  * higher index that a leader has outlasted: it was not deposed, so that index is from a fork that was discarded.
+ *
+ * A recovered history replaces the copy of its ancestor even during a conflict, and names itself as the heir.
  */
 #ifndef POOL_POOL_LOG_H
 #define POOL_POOL_LOG_H

@@ -223,7 +223,7 @@ size_t move_count_targets(const struct registry *registry, const struct pool_rec
 			(has_name(record, candidate) || pool_plan_is_twin(view.candidate, i));
 
 		if (own == record->hosts || !pool_host_stays(&record->host[own]))
-			census->daemons[is_twin ? OBSTACLE_NAME : obstacle]++;
+			pool_plan_count(census, candidate, is_twin ? OBSTACLE_NAME : obstacle);
 	}
 	return census->daemons[OBSTACLE_NONE];
 }

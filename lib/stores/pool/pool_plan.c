@@ -1,6 +1,7 @@
 /* pool_plan.c - see pool_plan.h. */
 #include "stores/pool/pool_plan.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "core/base/memory.h"
@@ -18,6 +19,21 @@ static bool repeats_name(const struct pool_candidate *candidate, size_t at, bool
 		if (strcmp(candidate[i].name, candidate[at].name) == 0 && (!fitting || candidate[i].obstacle == OBSTACLE_NONE))
 			return true;
 	return false;
+}
+
+void pool_plan_count(struct pool_census *census, const struct pool_candidate *candidate, enum pool_obstacle obstacle)
+{
+	static const char more[] = ", ...";
+	char *names = census->names[obstacle];
+	size_t size = strlen(names), room = POOL_CENSUS_NAMES_SIZE - size;
+
+	census->daemons[obstacle]++;
+	if (obstacle == OBSTACLE_NONE || (size >= strlen(more) && strcmp(names + size - strlen(more), more) == 0))
+		return;
+	if (strlen(", ") + strlen(candidate->name) + sizeof more <= room)
+		snprintf(names + size, room, "%s%s", size > 0 ? ", " : "", candidate->name);
+	else
+		memcpy(names + size, more, sizeof more);
 }
 
 bool pool_plan_is_twin(const struct pool_candidate *candidate, size_t at)
@@ -84,7 +100,7 @@ bool pool_plan(const struct registry *registry, const struct pool_candidate *can
 	for (size_t i = 0; i < count; i++) {
 		bool is_twin = candidate[i].obstacle == OBSTACLE_NONE && pool_plan_is_twin(candidate, i);
 
-		census->daemons[is_twin ? OBSTACLE_NAME : candidate[i].obstacle]++;
+		pool_plan_count(census, &candidate[i], is_twin ? OBSTACLE_NAME : candidate[i].obstacle);
 	}
 	if (count == 0 || census->daemons[OBSTACLE_NONE] < record->spec.replicas)
 		return false;

@@ -31,10 +31,16 @@ struct pool_candidate {
 	const struct pool_reports *reports; /* borrowed; NULL: it is down, or runs 0.7 */
 };
 
+#define POOL_CENSUS_NAMES_SIZE 256
+
 struct pool_census {
 	uint64_t daemons[POOL_OBSTACLES]; /* how many have each obstacle */
+	/* Their host names, as "a, b". A list that is too long ends with "...". Empty for OBSTACLE_NONE, and from version 0.8. */
+	char names[POOL_OBSTACLES][POOL_CENSUS_NAMES_SIZE];
 	uint8_t replicas; /* that the store needs */
 };
+
+void pool_plan_count(struct pool_census *census, const struct pool_candidate *candidate, enum pool_obstacle obstacle);
 
 bool pool_plan_is_twin(const struct pool_candidate *candidate, size_t at); /* an earlier one that fits has its name */
 

@@ -22,6 +22,7 @@ static const struct field_row spec_fields[] = {
 };
 
 static const struct field_row host_fields[] = {
+	FIELD_NUMBER(1, struct pool_host, is_released, 1),
 	FIELDS_END,
 };
 
@@ -32,6 +33,7 @@ static const struct field_row record_fields[] = {
 	FIELD_NUMBER(12, struct pool_record, capacity, UINT64_MAX),
 	FIELD_NUMBER(20, struct pool_record, has_default_replicas, 1),
 	FIELD_BYTES(21, struct pool_record, heir),
+	FIELD_BYTES(22, struct pool_record, heir_leader),
 	FIELDS_END,
 };
 
@@ -221,6 +223,11 @@ bool pool_host_stays(const struct pool_host *host)
 	return host->state == POOL_HOST_LISTED || host->state == POOL_HOST_JOINING;
 }
 
+bool pool_host_is_awaited(const struct pool_host *host)
+{
+	return host->state != POOL_HOST_REMOVED && host->state != POOL_HOST_DELETED && !host->is_released;
+}
+
 size_t pool_record_count(const struct pool_record *record, enum pool_host_state state)
 {
 	size_t count = 0;
@@ -281,7 +288,7 @@ bool pool_record_is_destroyed(const struct pool_record *record)
 	for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++) {
 		if (host->voters.count > 0 && count_agreeing(record, host->voters) > host->voters.count / 2U)
 			return true;
-		listed += host->state != POOL_HOST_REMOVED && host->state != POOL_HOST_DELETED;
+		listed += pool_host_is_awaited(host);
 	}
 	return listed == 0;
 }

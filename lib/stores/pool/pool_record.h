@@ -76,6 +76,7 @@ struct pool_host {
 	enum pool_host_state state;
 	struct pool_voters voters; /* POOL_HOST_DELETED: when it closed its copy */
 	enum pool_line line;
+	bool is_released; /* optional: a drain has closed its copy, which has no vote or no data */
 };
 
 struct pool_record {
@@ -92,7 +93,8 @@ struct pool_record {
 	uint64_t index; /* which that history had committed then */
 	uint64_t capacity; /* in force at that index; the spec has the founding one */
 	bool has_default_replicas; /* no --replicas was given, so a single replica grows to three when they fit */
-	struct id heir; /* equals `history` if that is recovered, and has lost a host to `node remove`; see lineage/heir.h */
+	struct id heir; /* equals `history` if that is recovered; see lineage/heir.h */
+	struct id heir_leader; /* the peer that led the heir last; zero if version 0.8 wrote the record */
 };
 
 bool pool_spec_has_fields(const struct pool_spec *spec); /* optional ones */
@@ -109,6 +111,7 @@ MUST_CHECK enum error pool_record_decode(struct bytes encoded, struct pool_recor
 bool pool_record_has_fields(const struct pool_record *record); /* optional ones, also in its spec or a host */
 size_t pool_record_find(const struct pool_record *record, const struct id *peer); /* record->hosts: it is not listed */
 bool pool_host_stays(const struct pool_host *host); /* it is LISTED or JOINING */
+bool pool_host_is_awaited(const struct pool_host *host); /* by a destruction: it is not removed, deleted or released */
 size_t pool_record_count(const struct pool_record *record, enum pool_host_state state);
 size_t pool_record_count_staying(const struct pool_record *record);
 bool pool_host_has_line(const struct pool_host *host, enum pool_line at_least); /* false if the host does not stay */

@@ -7,6 +7,7 @@
 #include "stores/pool/pool_adoption.h"
 #include "stores/pool/pool_edit.h"
 #include "stores/pool/pool_moves.h"
+#include "stores/pool/pool_retirement.h"
 
 #define REQUEST_FIELDS 4U
 #define ANSWER_FIELDS 4U
@@ -20,6 +21,12 @@ static const struct field_row request_fields[] = {
 };
 
 static const struct field_row answer_fields[] = {
+	FIELD_TEXT(1, struct pool_answer, census.names[OBSTACLE_DOWN]),
+	FIELD_TEXT(2, struct pool_answer, census.names[OBSTACLE_TAG]),
+	FIELD_TEXT(3, struct pool_answer, census.names[OBSTACLE_PERMISSION]),
+	FIELD_TEXT(4, struct pool_answer, census.names[OBSTACLE_DRAIN]),
+	FIELD_TEXT(5, struct pool_answer, census.names[OBSTACLE_ROOM]),
+	FIELD_TEXT(6, struct pool_answer, census.names[OBSTACLE_NAME]),
 	FIELDS_END,
 };
 
@@ -248,9 +255,13 @@ static enum pool_verdict decide_change(const struct registry *registry, const st
 		return POOL_AWAITS_LINES;
 	if (request->verb == POOL_SCALE)
 		return decide_scale(registry, request, answer, changes);
-	if (request->verb == POOL_DESTROY && record.phase != POOL_LIVE)
+	bool needs_check = request->verb == POOL_DESTROY && !pool_retirement_is_released(&record);
+
+	if (needs_check && record.phase != POOL_LIVE)
 		return record.phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_IS_UNFOUNDED;
-	record.phase = request->verb == POOL_DESTROY ? POOL_CHECKING : POOL_DESTROYING;
+	record.phase = needs_check ? POOL_CHECKING : POOL_DESTROYING;
+	if (request->verb == POOL_DESTROY && !needs_check)
+		record.destruction = DESTRUCTION_OF_UNUSED;
 	record.changed_at = tombstones_next_time(&registry->tombstones, view->wall);
 	registry_put(changes, registry, &record, IF_UNCHANGED);
 	return POOL_NEEDS_CHANGE;

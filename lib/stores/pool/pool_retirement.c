@@ -27,12 +27,31 @@ enum pool_prospect pool_retirement_prospect(const struct registry *registry, uin
 	return has_absent_host(registry, &record) ? PROSPECT_AWAITS_HOST : PROSPECT_MOVES;
 }
 
+bool pool_retirement_is_awaited(const struct registry *registry, uint64_t generation, const struct id *drained)
+{
+	struct pool_record record;
+
+	if (!registry_is_upgraded(registry) || !registry_get(registry, generation, &record))
+		return false;
+	size_t own = pool_record_find(&record, drained);
+
+	return own < record.hosts && pool_host_is_awaited(&record.host[own]);
+}
+
+bool pool_retirement_is_released(const struct pool_record *record)
+{
+	for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++)
+		if (!host->is_released)
+			return false;
+	return record->hosts > 0;
+}
+
 const struct pool_host *pool_retirement_absent_host(const struct registry *registry, const struct pool_record *record)
 {
 	const struct pool_view view = pool_view_look(registry, NULL);
 
 	for (const struct pool_host *host = record->host; host < record->host + record->hosts; host++)
-		if (host->state != POOL_HOST_REMOVED && host->state != POOL_HOST_DELETED && !pool_view_find(&view, &host->peer))
+		if (pool_host_is_awaited(host) && !pool_view_find(&view, &host->peer))
 			return host;
 	return NULL;
 }

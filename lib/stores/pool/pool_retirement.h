@@ -17,6 +17,11 @@ enum pool_prospect {
 /* The registry must have a planner. */
 enum pool_prospect pool_retirement_prospect(const struct registry *registry, uint64_t generation, const struct id *drained);
 
+/* Whether a destruction would wait for this host, although the registry can record its release. */
+bool pool_retirement_is_awaited(const struct registry *registry, uint64_t generation, const struct id *drained);
+/* Whether drains have released all hosts of the store. None releases the last copy of any data. */
+bool pool_retirement_is_released(const struct pool_record *record);
+
 /* Returns a host that is down, and for which the record still waits; else NULL. The registry must have a planner. */
 const struct pool_host *pool_retirement_absent_host(const struct registry *registry, const struct pool_record *record);
 

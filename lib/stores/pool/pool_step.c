@@ -48,6 +48,7 @@ static enum pool_action step_unregistered(const struct step_input *input, struct
 	if (!input->status.leads && !input->is_announced)
 		return ACTION_REPORT;
 	*next = *input->stored;
+	next->heir = next->heir_leader = (struct id){{0}}; /* that history may have been discarded since */
 	(void)pool_log_step(input, next); /* the placement may have older ones than the log */
 	return set_phase(input, POOL_LIVE, next);
 }
@@ -79,7 +80,7 @@ static enum pool_action step_departing(const struct step_input *input, enum pool
 {
 	if (input->copy != STEP_HAS_COPY)
 		return ACTION_KEEP;
-	if (input->status.departure != DEPARTURE_NONE)
+	if (input->status.departure >= DEPARTURE_UNDER_WAY)
 		return input->status.departure == DEPARTURE_DONE ? ACTION_DELETE_MOVED : ACTION_HAND_OVER;
 	if (input->status.has_line) /* it would serve the store again */
 		return ACTION_REPORT;
@@ -103,8 +104,6 @@ static enum pool_action step_leader(const struct step_input *input, struct pool_
 		if (input->member[i] == MEMBER_IS_SILENT_VOTER && has_successors(input))
 			return ACTION_DISMISS;
 		if (input->member[i] == MEMBER_IS_GONE) {
-			if (host->state == POOL_HOST_REMOVED && pool_trust_may_be_heir(input))
-				next->heir = next->history;
 			memmove(host, host + 1, (--next->hosts - i) * sizeof *host);
 			return ACTION_WRITE;
 		}
@@ -154,6 +153,27 @@ static enum pool_action step_unlisted(const struct step_input *input, struct poo
 	if (host->state == POOL_HOST_REMOVED)
 		host->state = POOL_HOST_LISTED;
 	return ACTION_WRITE;
+}
+
+/* Updates one fact that only the host itself knows. Returns false if all are current. */
+static bool update_own_host(const struct step_input *input, struct pool_host *own)
+{
+	enum pool_line line = input->status.has_line ? LINE_IGNORED : LINE_NONE;
+	bool is_released = input->status.departure == DEPARTURE_RELEASED;
+
+	if (strcmp(own->name, input->self->name) != 0) {
+		memcpy(own->name, input->self->name, sizeof own->name);
+		return true;
+	}
+	/* An open copy without a history counts too, or the line of a lost disk would block `destroy` forever. */
+	if ((input->status.has_history || input->status.has_no_vote) && own->line != line) {
+		own->line = line;
+		return true;
+	}
+	if (!input->is_upgraded || own->is_released == is_released)
+		return false;
+	own->is_released = is_released;
+	return true;
 }
 
 enum pool_maturity pool_step_maturity(enum pool_maturity before, const struct step_input *input)
@@ -206,17 +226,8 @@ enum pool_action pool_step(const struct step_input *input, struct pool_record *n
 		return action;
 	if (own == next->hosts)
 		return step_unlisted(input, next);
-	if (strcmp(next->host[own].name, input->self->name) != 0) {
-		memcpy(next->host[own].name, input->self->name, sizeof input->self->name);
+	if (update_own_host(input, &next->host[own]))
 		return ACTION_WRITE;
-	}
-	enum pool_line line = input->status.has_line ? LINE_IGNORED : LINE_NONE;
-
-	/* An open copy without a history counts too, or the line of a lost disk would block `destroy` forever. */
-	if ((input->status.has_history || input->status.has_no_vote) && next->host[own].line != line) {
-		next->host[own].line = line;
-		return ACTION_WRITE;
-	}
 	/* Its serve line may make it the leader, which only a copy with a placement reports to the registry. */
 	if (next->host[own].state == POOL_HOST_LEAVING && next->host[own].line == LINE_IN_FORCE && input->copy == STEP_NO_COPY)
 		return ACTION_JOIN;

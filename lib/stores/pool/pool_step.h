@@ -23,7 +23,12 @@ struct pool_self {
 };
 
 /* A replica leaves its group once it has no vote, and the store's number of voters have the data. */
-enum pool_departure { DEPARTURE_NONE, DEPARTURE_UNDER_WAY, DEPARTURE_DONE };
+enum pool_departure {
+	DEPARTURE_NONE,
+	DEPARTURE_RELEASED, /* a forced drain has closed it without a handover; its files stay */
+	DEPARTURE_UNDER_WAY,
+	DEPARTURE_DONE
+};
 
 enum replica_fitness { REPLICA_IS_FIT, REPLICA_LACKS_ROOM /* on the disk, or in memory */, REPLICA_FAILS /* otherwise */ };
 
@@ -57,6 +62,7 @@ struct replica_status {
 	struct pool_log log;
 	uint64_t last; /* the index of its last entry */
 	bool is_sole_voter; /* according to its log */
+	bool is_just_recovered; /* it has not led since `recover` */
 	enum replica_rival rival;
 };
 

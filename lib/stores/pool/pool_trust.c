@@ -1,8 +1,6 @@
 /* pool_trust.c - see pool_trust.h. */
 #include "stores/pool/pool_trust.h"
 
-#include "consensus/lineage/lineage_id.h"
-
 static_assert(POOL_HOSTS_MAX <= HEIR_HOSTS_MAX, "an heir must hold the hosts of a record");
 
 void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record)
@@ -18,21 +16,19 @@ bool pool_trust_is_outdated(const struct pool_commit *known, const struct replic
 	return status->is_sole_voter && id_equal(&known->history, &status->history) && known->index > status->last;
 }
 
-/* The placement of the heir outlasts a history of the registry that is discarded. */
-struct heir pool_trust_heir(const struct pool_record *stored, const struct pool_record *record)
+/* The record still lists the hosts of the ancestor. Version 0.8 names an heir only after they are removed. */
+struct heir pool_trust_heir(const struct pool_record *record)
 {
-	const struct pool_record *source = record && !id_is_zero(&record->heir) ? record : stored;
-	struct heir heir = {.lineage = source->heir};
+	if (!record || id_is_zero(&record->heir))
+		return (struct heir){0};
+	if (!id_is_zero(&record->heir_leader))
+		return (struct heir){record->heir, 1, {record->heir_leader}};
+	struct heir heir = {.lineage = record->heir};
 
-	for (size_t i = 0; i < source->hosts && !id_is_zero(&heir.lineage); i++)
-		if (source->host[i].state != POOL_HOST_REMOVED)
-			heir.host[heir.hosts++] = source->host[i].peer;
+	for (size_t i = 0; i < record->hosts; i++)
+		if (record->host[i].state != POOL_HOST_REMOVED)
+			heir.host[heir.hosts++] = record->host[i].peer;
 	return heir;
-}
-
-bool pool_trust_may_be_heir(const struct step_input *input)
-{
-	return id_equal(&input->record->history, &input->status.history) && lineage_id_is_recovered(&input->status.history);
 }
 
 bool pool_trust_is_of_record(const struct step_input *input)

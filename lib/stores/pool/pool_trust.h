@@ -2,7 +2,8 @@
  * pool_trust.h - decides how far the pool believes a copy that may be old, as after the restore of a disk snapshot.
  *
  * Raft protects a voter among several. A copy whose log makes it the sole voter needs no other member to lead, so only its
- * record can show that the store has continued without it.
+ * record can show that the store has continued without it. It therefore waits for a read of the registry, without a time limit.
+ * The exception is the first start after `recover`, by which an operator has chosen this copy.
  */
 #ifndef POOL_POOL_TRUST_H
 #define POOL_POOL_TRUST_H
@@ -20,13 +21,11 @@ struct pool_commit {
 void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record);
 bool pool_trust_is_outdated(const struct pool_commit *known, const struct replica_status *status); /* and the sole voter */
 
-/* Returns the heir that a replica must respect. stored: the record in its placement. record may be NULL. */
-struct heir pool_trust_heir(const struct pool_record *stored, const struct pool_record *record);
+struct heir pool_trust_heir(const struct pool_record *record); /* that a replica must respect; record may be NULL */
 
-/* These three need an input with a record. */
+/* These two need an input with a record. */
 bool pool_trust_is_of_record(const struct step_input *input); /* the copy has the store's only history */
 bool pool_trust_may_finalize(const struct step_input *input); /* its leader can tell that the store is unused */
-bool pool_trust_may_be_heir(const struct step_input *input); /* the record has its history, which is a recovered one */
 
 /*
  * Returns the history that a directory without a placement may keep on this host, or zero for none. A host that is

@@ -289,6 +289,30 @@ static void a_member_left_behind_at_the_fork_joins_by_itself(void **unused)
 	cluster_fini(&c);
 }
 
+static void a_longer_history_redirects_to_its_heir_until_that_is_discarded(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	prepare(&c, true);
+	establish(&c, 5);
+	cluster_stop(&c, 0);
+	CLUSTER_UNTIL(&c, group_leads(c.node[1].group) || group_leads(c.node[2].group), 10000);
+	cluster_fill(&c, 1, 20);
+	recover(&c, 0);
+	start_alone(&c, 0, 1);
+	cluster_isolate(&c, 0, false);
+	cluster_run(&c, 20000);
+	assert_int_equal(write_at(&c, 0), OK);
+	for (size_t n = 1; n < 3; n++)
+		assert_true(group_redirects(c.node[n].group) && histories(&c, n) == 2 && cluster_status(&c, n).position == 25);
+	assert_int_equal(discard(&c, 1, 0), OK);
+	CLUSTER_UNTIL(&c, are_together(&c, 0, 1), 10000);
+	assert_int_equal(write_at(&c, 1), OK);
+	assert_int_equal(archived_commands(&c, 0), 7);
+	cluster_fini(&c);
+}
+
 static void stop_cleanly(struct cluster *c, size_t n)
 {
 	assert_true(group_committed(c->node[n].group, &c->node[n].disk.committed));
@@ -464,6 +488,7 @@ int main(void)
 		cmocka_unit_test(a_survivor_keeps_its_data_until_it_is_discarded),
 		cmocka_unit_test(an_empty_history_gives_way_to_a_recovered_survivor),
 		cmocka_unit_test(a_member_left_behind_at_the_fork_joins_by_itself),
+		cmocka_unit_test(a_longer_history_redirects_to_its_heir_until_that_is_discarded),
 		cmocka_unit_test(a_restarted_member_applies_only_what_it_knew_to_be_committed),
 		cmocka_unit_test(a_contradicted_member_keeps_its_log_until_it_is_discarded),
 		cmocka_unit_test(a_contradicted_member_can_be_kept_without_a_quorum),

@@ -268,22 +268,55 @@ static void receive_full_set(struct bench *bench)
 	receive(bench, &set);
 }
 
-static void a_sole_voter_leads_only_after_a_read_or_five_seconds(void **unused)
+static void a_sole_voter_leads_only_after_a_read(void **unused)
+{
+	(void)unused;
+	for (uint8_t replicas = 1; replicas <= 3; replicas += 2) {
+		const struct pool_record record = record_of(replicas);
+		struct bench *bench = bench_new(&record);
+
+		run(bench, POOL_SOLE_WAIT);
+		assert_int_equal(bench->agent.fault[POOL_FAULT_UNCHECKED].count, 0);
+		run(bench, 600000);
+		assert_true(bench->open == 1 && bench->sole_voter == SOLE_VOTER_WAITS);
+		assert_int_equal(bench->agent.fault[POOL_FAULT_UNCHECKED].count, 1);
+		bench->quorum = QUORUM_IS_UP;
+		run(bench, 1000);
+		assert_int_equal(bench->sole_voter, SOLE_VOTER_LEADS);
+		assert_int_equal(bench->agent.fault[POOL_FAULT_UNCHECKED].count, 0);
+		bench_free(bench);
+	}
+}
+
+static void the_first_run_after_a_recovery_needs_no_read(void **unused)
 {
 	const struct pool_record record = record_of(3);
 	struct bench *bench = bench_new(&record);
 
 	(void)unused;
-	run(bench, POOL_SOLE_WAIT);
-	assert_int_equal(bench->sole_voter, SOLE_VOTER_WAITS);
-	run(bench, TURN_EVERY);
+	bench->status.is_just_recovered = true;
+	run(bench, 1000);
+	bench->status.is_just_recovered = false;
+	run(bench, 2 * POOL_SOLE_WAIT);
 	assert_int_equal(bench->sole_voter, SOLE_VOTER_LEADS);
+	assert_int_equal(bench->agent.fault[POOL_FAULT_UNCHECKED].count, 0);
 	bench_free(bench);
+}
 
-	bench = bench_new(&record);
+static void a_sole_founder_opens_only_after_a_read(void **unused)
+{
+	struct pool_placement placement = {record_of(1), true};
+	struct bench *bench = bench_new(NULL);
+
+	(void)unused;
+	placement.record.phase = POOL_FOUNDING;
+	pool_agent_add_copy(&bench->agent, &placement);
+	run(bench, 600000);
+	assert_true(bench->open == 0 && pool_agent_has_opened(&bench->agent));
+	assert_int_equal(bench->agent.fault[POOL_FAULT_UNCHECKED].count, 1);
 	bench->quorum = QUORUM_IS_UP;
 	run(bench, 1000);
-	assert_int_equal(bench->sole_voter, SOLE_VOTER_LEADS);
+	assert_int_equal(bench->open, 1);
 	bench_free(bench);
 }
 
@@ -296,6 +329,7 @@ static void an_outdated_sole_voter_waits_until_it_is_recovered(void **unused)
 	record.history = history;
 	record.index = bench->status.last + 1;
 	put(bench, &record);
+	bench->quorum = QUORUM_IS_UP;
 	run(bench, 2 * POOL_SOLE_WAIT);
 	assert_int_equal(bench->agent.fault[POOL_FAULT_OUTDATED].count, 1);
 	bench->registry.ops->clear(bench->registry.self);
@@ -492,29 +526,50 @@ static struct pool_record registered(const struct bench *bench)
 	return record;
 }
 
-static void only_a_removal_makes_a_recovered_history_the_heir(void **unused)
+static void a_recovered_history_names_itself_as_the_heir_during_a_conflict(void **unused)
 {
-	const struct id recovered = lineage_id_fork(&gone, &(struct lineage_point){history, 5, {{0}}});
+	const struct id histories[] = {lineage_id_fork(&gone, &(struct lineage_point){history, 5, {{0}}}),
+		lineage_id_contradicted(&gone, &history)};
 
 	(void)unused;
-	for (int n = 0; n < 3; n++) {
-		struct pool_record record = record_of(1);
+	for (size_t n = 0; n < 2; n++) {
+		struct pool_record record = record_of(3);
 
-		record.history = n == 1 ? history : recovered;
-		record.host[record.hosts++] = (struct pool_host){gone, "b",
-			.state = n == 2 ? POOL_HOST_LEAVING : POOL_HOST_REMOVED};
+		record.history = history;
+		record.host[record.hosts++] = (struct pool_host){.peer = gone, .name = "b"};
 		struct bench *bench = leader_new(&record);
 
+		bench->status.history = histories[n];
+		bench->status.rival = RIVAL_CONFLICTS;
 		run(bench, 1000);
-		assert_int_equal(registered(bench).hosts, 1);
-		assert_int_equal(id_equal(&bench->heir.lineage, &record.history), n == 0);
-		bench->registry.ops->clear(bench->registry.self);
-		put(bench, &record);
-		bench->quorum = QUORUM_IS_LOST;
+		assert_int_equal(id_equal(&bench->heir.lineage, &histories[n]), n == 0);
+		assert_int_equal(bench->heir.hosts, n == 0); /* the old host b must not make the claim void */
+		bench->status.history = history;
+		bench->status.rival = RIVAL_NONE;
+		pool_agent_wake(&bench->agent, bench->now);
 		run(bench, 1000);
-		assert_int_equal(id_equal(&bench->heir.lineage, &record.history), n == 0); /* from the placement */
+		assert_true(id_is_zero(&bench->heir.lineage)); /* it was discarded */
 		bench_free(bench);
 	}
+}
+
+static void a_released_host_is_awaited_again_when_it_resumes(void **unused)
+{
+	const struct pool_record record = record_of(1);
+	struct bench *bench = bench_new(&record);
+
+	(void)unused;
+	put(bench, &record);
+	bench->quorum = QUORUM_IS_UP;
+	for (int is_released = 1; is_released >= 0; is_released--) {
+		bench->status = (struct replica_status){.departure = is_released ? DEPARTURE_RELEASED : DEPARTURE_NONE};
+		pool_agent_wake(&bench->agent, bench->now);
+		run(bench, 1000);
+		const struct pool_record present = registered(bench);
+
+		assert_int_equal(pool_record_is_destroyed(&present), is_released);
+	}
+	bench_free(bench);
 }
 
 static void a_copy_with_an_heir_does_not_list_itself_again(void **unused)
@@ -532,7 +587,7 @@ static void a_copy_with_an_heir_does_not_list_itself_again(void **unused)
 	run(bench, POOL_OUTDATED_AFTER + 1000);
 	assert_true(id_equal(&bench->heir.lineage, &record.heir) && bench->heir.hosts == 1);
 	assert_int_equal(registered(bench).hosts, 1);
-	assert_int_equal(bench->agent.fault[POOL_FAULT_REMOVED].count, 1);
+	assert_int_equal(bench->agent.fault[POOL_FAULT_RECOVERED].count, 1);
 	assert_int_equal(bench->open, 1);
 	bench_free(bench);
 }
@@ -619,7 +674,9 @@ static void the_digests_of_merged_sets_are_bounded_and_counted(void **unused)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_sole_voter_leads_only_after_a_read_or_five_seconds),
+		cmocka_unit_test(a_sole_voter_leads_only_after_a_read),
+		cmocka_unit_test(the_first_run_after_a_recovery_needs_no_read),
+		cmocka_unit_test(a_sole_founder_opens_only_after_a_read),
 		cmocka_unit_test(an_outdated_sole_voter_waits_until_it_is_recovered),
 		cmocka_unit_test(only_a_listed_leader_of_the_only_history_finds_a_store_unused),
 		cmocka_unit_test(a_tombstone_says_whether_the_store_was_unused_only_after_the_upgrade),
@@ -628,7 +685,8 @@ int main(void)
 		cmocka_unit_test(after_missed_tombstones_only_adopt_registers_a_copy),
 		cmocka_unit_test(missed_tombstones_do_not_affect_a_listed_copy),
 		cmocka_unit_test(a_new_copy_of_an_adopted_store_starts_empty_unless_it_is_the_adoption),
-		cmocka_unit_test(only_a_removal_makes_a_recovered_history_the_heir),
+		cmocka_unit_test(a_recovered_history_names_itself_as_the_heir_during_a_conflict),
+		cmocka_unit_test(a_released_host_is_awaited_again_when_it_resumes),
 		cmocka_unit_test(a_copy_with_an_heir_does_not_list_itself_again),
 		cmocka_unit_test(a_leader_replaces_the_settings_of_a_fork_once_it_cannot_be_deposed),
 		cmocka_unit_test(a_handover_sets_a_floor_only_while_the_store_has_its_hosts),

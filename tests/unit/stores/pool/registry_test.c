@@ -115,8 +115,23 @@ static void the_plan_prefers_a_new_zone_and_uses_a_host_name_once(void **unused)
 	record.spec.replicas = 5;
 	assert_false(pool_plan(&empty, pool, 5, &record, &census));
 	assert_true(census.daemons[OBSTACLE_NAME] == 1 && census.daemons[OBSTACLE_DRAIN] == 1);
+	assert_string_equal(census.names[OBSTACLE_NAME], "a");
+	assert_string_equal(census.names[OBSTACLE_DRAIN], "d");
 	assert_int_equal(pool_plan_default_replicas(pool, 3, 0), 1);
 	assert_int_equal(pool_plan_default_replicas(pool, 1, 3), 3);
+}
+
+static void a_census_marks_the_names_that_it_omits(void **unused)
+{
+	struct pool_census census = {0};
+	const char *names = census.names[OBSTACLE_DOWN];
+
+	(void)unused;
+	for (size_t n = 0; n < 1000; n++)
+		pool_plan_count(&census, &(struct pool_candidate){.name = "host"}, OBSTACLE_DOWN);
+	assert_int_equal(census.daemons[OBSTACLE_DOWN], 1000);
+	assert_memory_equal(names, "host, host", strlen("host, host"));
+	assert_string_equal(names + strlen(names) - strlen("host, ..."), "host, ...");
 }
 
 static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
@@ -226,6 +241,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_write_fails_if_the_registry_has_changed_since_it_was_planned),
 		cmocka_unit_test(a_snapshot_restores_records_and_tombstones),
+		cmocka_unit_test(a_census_marks_the_names_that_it_omits),
 		cmocka_unit_test(a_full_target_is_exchanged_for_another),
 		cmocka_unit_test(a_tombstone_covers_only_the_archives_of_its_store),
 		cmocka_unit_test(the_name_of_an_archive_identifies_its_group),

@@ -24,6 +24,8 @@ static void start(struct task *task)
 	key_entropy(&seed, sizeof seed);
 	order.idle_until = api_request_waits(&task->request) ? task_waits_until(task) : 0;
 	order.hides_name = task->runner->channels.catalog->common.no_names;
+	order.is_upgraded = group_operation_spares_failed(&order.operation) &&
+		channel_has_capabilities(task->user.channel, SKILL_V0_9);
 	consumer_admin_init(&self->admin, task->received_at, &order, seed);
 }
 

@@ -1,5 +1,6 @@
 /*
  * handler_group_claim.c - `claim` for a consumer group. The claim waits in the leader, so a long wait is a series of claims.
+ * The leader gives records only to a new claim, which shows that this gateway is alive. It tells a waiting one to repeat.
  *
  * An answer with records follows a commit, and needs no proof of leadership. A deposed leader could give any other answer,
  * so the last one is confirmed by a linearizable claim.

@@ -3,13 +3,13 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include <string.h>
 
 #include "cmd/mosaik-stream/offset_list.h"
 #include "cmd/shared/consumers/group_options.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/setting_options.h"
 #include "cmd/shared/options/setting_text.h"
+#include "core/wire/skill.h"
 #include "io/os/host.h"
 
 static bool open_and_run(struct stream_client *client, const struct stream_invocation *invocation, struct admin_order order,
@@ -145,6 +145,15 @@ static void read_offset(const struct stream_invocation *invocation, struct buffe
 	bytes_put_be64(buffer_extend(out, sizeof offset), offset);
 }
 
+static void warn_spared(const struct consumer_admin *admin, const char *group)
+{
+	uint64_t failed = checkpoint_summarize(&admin->group, admin->info.first, admin->info.next).failed;
+
+	if (failed > 0)
+		warn("consumer group '%s' keeps %" PRIu64 " failed records; 'retry' delivers them again, and --all discards them",
+			group, failed);
+}
+
 /* For the operands GROUP [N|-]. One operation changes all the records. */
 static int operate_on_records(const struct stream_invocation *invocation, enum group_operation_kind kind,
 	struct group_result *out)
@@ -164,7 +173,13 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 
 	order.operation.is_for_all = invocation->count == 1;
 	order.operation.offsets = buffer_bytes(&offsets);
-	(void)open_and_run(&client, invocation, order, NO_POSITION);
+	verbs_open(&client, invocation, ACCESS_WORK);
+	if (kind == OPERATION_DISMISS && order.operation.is_for_all && !invocation->settings->records.all) {
+		order.operation.flags = OPERATION_SPARES_FAILED;
+		order.is_upgraded = client.status == EXIT_YES && remote_has_capabilities(client.remote, SKILL_V0_9);
+	}
+	if (verbs_admin_run(&client, order, NO_POSITION) && group_operation_spares_failed(&order.operation))
+		warn_spared(&client.admin, invocation->operand[0]);
 	*out = client.admin.result;
 	if (client.status == EXIT_YES && !invocation->settings->records.all &&
 		out->records + out->lost < (is_listed ? count : 1)) {

@@ -27,18 +27,20 @@
 #define HOLDS_MAX 4 /* of one caller or member */
 #define COPIES 4 /* of a caller's earlier requests, which may arrive again */
 #define ATTEMPTS 4
+#define DEAD_TTL STREAM_LEASE_TTL_MAX /* marks the holders of dead gateways */
 #define FIRST_TICKET (UINT64_C(1) << 60)
 #define REQUESTS_MAX (UINT64_C(1) << 24)
-#define TICK 20 /* msec, as are the next three */
+#define TICK 20 /* msec, as are the next four */
 #define RESEND_AFTER 4000
+#define WAKE_WITHIN 1000
 #define FAULTS_UNTIL 40000
 #define FINISH_WITHIN 600000 /* one caller of a totally ordered group takes about a second for each record */
 
-enum leases_counter { CLAIMED, GIVEN, ACKS, RENEWALS, LOST, REPEATED, CANCELS, RESTORED, REWINDS, ISOLATIONS, COUNTERS };
+enum leases_counter { CLAIMED, GIVEN, ACKS, RENEWALS, LOST, REPEATED, CANCELS, RESTORED, REWINDS, ISOLATIONS, DEATHS, COUNTERS };
 
 static const char *const counter_name[COUNTERS] = {"claimed records", "records for members", "confirmed acknowledgements",
 	"renewals", "lost leases", "repeated claims", "cancelled claims", "leases at a new leader", "rewinds with leases",
-	"leaders isolated at an expiry"};
+	"leaders isolated at an expiry", "gateways that died in a wait"};
 
 struct model_record {
 	uint8_t key, failures; /* that are left */
@@ -81,6 +83,7 @@ struct leases_world {
 	struct model_record record[RECORDS];
 	uint64_t offered, ids, tickets, term;
 	msec ttl_max, heal_at;
+	msec served_at; /* the last time at which no claim was waiting beside a ready record */
 	uint64_t *count;
 };
 
@@ -460,6 +463,23 @@ static void isolate_at_expiry(struct leases_world *world, const struct crew *cre
 	world->count[ISOLATIONS]++;
 }
 
+/* A gateway sends a claim, and dies if that waits. Otherwise it cancels the claim. */
+static void abandon_claim(struct leases_world *world, struct crew *crew, size_t leader)
+{
+	struct stream_lease_request request = {STREAM_LEASE_CLAIM,
+		.claim = {group, stream_holder_new(draw(world, UINT64_MAX), DEAD_TTL), .count = HOLDS_MAX,
+			.wait = STREAM_CLAIM_WAIT_MAX}};
+
+	(void)leader_request_lease(crew->producer, world->sim->now, ++world->ids, &request);
+	delivery_turn(world->stream.readers[leader].delivery, world->sim->now);
+	request.kind = STREAM_LEASE_CANCEL;
+	if (crew->asks || lease_table_first_of(&crew->callers.leases, request.claim.holder) != NULL)
+		(void)leader_request_lease(crew->producer, world->sim->now, ++world->ids, &request);
+	else
+		world->count[DEATHS]++;
+	sim_turn(world->sim, &world->sim->node[leader]);
+}
+
 static void cause_event(struct leases_world *world)
 {
 	uint64_t kind = draw(world, 8);
@@ -512,19 +532,35 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 	return had_facts;
 }
 
+static void check_waits(struct leases_world *world, const struct crew *crew)
+{
+	bool has_ready = account_backlog(crew->account, crew->producer->next) > crew->held + crew->account->waiting.count;
+
+	TABLE_EACH (const struct record_holder, holder, &crew->callers.leases.holders)
+		expect(world, stream_holder_ttl(holder->id) != DEAD_TTL, "a claim gets a record after its gateway has died");
+	if (world->has_faults || world->mode.order != ORDER_NONE || !has_ready || crew->callers.waiting_count == 0)
+		world->served_at = world->sim->now;
+	expect(world, world->sim->now < world->served_at + WAKE_WITHIN, "a claim waits although a record is ready");
+}
+
 static void tick_leader(struct leases_world *world)
 {
 	size_t leader;
-	const struct crew *crew = live_group(world, &leader);
+	struct crew *crew = live_group(world, &leader);
 
-	if (crew == NULL)
+	if (crew == NULL) {
+		world->served_at = world->sim->now;
 		return;
+	}
+	check_waits(world, crew);
 	if (world->term != world->stream.readers[leader].term)
 		world->count[RESTORED] += crew->callers.leases.count;
 	world->term = world->stream.readers[leader].term;
 	isolate_at_expiry(world, crew, leader);
 	if (draw(world, 10) == 0)
 		stream_cluster_append(&world->stream, leader, world->offered, digit_of);
+	else if (account_backlog(crew->account, crew->producer->next) == crew->held && draw(world, 40) == 0)
+		abandon_claim(world, crew, leader);
 }
 
 static void on_tick(struct sim *sim, void *subject)

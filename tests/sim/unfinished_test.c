@@ -57,7 +57,7 @@ struct model_member {
 	size_t count;
 	msec succeeded_at[RECORDS]; /* 0: never */
 	bool is_bad[RECORDS]; /* it fails until the faults end */
-	struct model_pass *live_rewind; /* each group has at most one; the leader chooses its epoch */
+	struct model_pass *live_rewind; /* at most one is uncommitted; the leader chooses its epoch */
 };
 
 struct unfinished_world {
@@ -71,6 +71,7 @@ struct unfinished_world {
 	uint64_t to_restore; /* records; 0: the restore has ended, or there is none */
 	msec enable_at;
 	bool is_enabled; /* some replica has applied that */
+	bool has_trims;
 	struct buffer request; /* of the operator, until it is sent */
 	msec request_at;
 	uint64_t *count;
@@ -135,6 +136,8 @@ static void check_group(struct unfinished_world *world, const struct stream_chec
 	struct group_checkpoint checkpoint;
 
 	ASSERT(checkpoint_decode(stored->bytes, &checkpoint) == OK);
+	expect(world, world->trimmed > 0 || checkpoint_summarize(&checkpoint, first, first).lost == 0,
+		"a finished record counts as lost");
 	checkpoint_records_fini(&checkpoint.records);
 	struct model_pass *pass = find_pass(world, checkpoint.epoch);
 	struct model_pass *rewind = world->member[stored->name.byte[0] - 1].live_rewind;
@@ -291,6 +294,8 @@ static void operate_live(struct unfinished_world *world, size_t leader, const st
 		.is_for_all = true};
 	struct buffer encoded = {0};
 
+	if (member->live_rewind && member->live_rewind->is_committed)
+		member->live_rewind = NULL;
 	if (!member->live_rewind && world->sim->now < FAULTS_UNTIL && draw(world, 2) == 0) {
 		operation.kind = OPERATION_REWIND;
 		operation.offset = target;
@@ -304,27 +309,18 @@ static void operate_live(struct unfinished_world *world, size_t leader, const st
 	sim_turn(world->sim, &world->sim->node[leader]);
 }
 
-/* As a client does before the end of an upgrade. Returns false if that would change nothing. */
-static bool edit_checkpoint(struct unfinished_world *world, struct group_checkpoint *checkpoint, uint64_t target)
+/* Retries or dismisses the failed records in a stored checkpoint. Returns false if that would change nothing. */
+static bool edit_checkpoint(struct unfinished_world *world, struct group_checkpoint *checkpoint)
 {
 	struct model_pass *pass = find_pass(world, checkpoint->epoch);
-	uint64_t kind = world->sim->now < FAULTS_UNTIL ? draw(world, 3) : 0;
 
-	if (kind == 0)
+	if (world->sim->now >= FAULTS_UNTIL || draw(world, 2) == 0)
 		return checkpoint_retry(checkpoint, 0, UINT64_MAX) > 0;
-	if (kind == 1) {
-		pass = add_pass(world, pass->group, target);
-		pass->is_rewind = true;
-	}
 	for (size_t i = 0; i < checkpoint->records.count; i++) {
 		const struct checkpoint_record *record = &checkpoint->records.record[i];
 
 		if (record->state == CHECKPOINT_FAILED)
-			pass->is_skipped[record->offset] = kind == 2;
-	}
-	if (kind == 1) {
-		checkpoint_rewind(checkpoint, target, pass->epoch);
-		return true;
+			pass->is_skipped[record->offset] = true;
 	}
 	uint64_t count = checkpoint_dismiss(checkpoint, 0, UINT64_MAX);
 
@@ -350,7 +346,7 @@ static void operate(struct unfinished_world *world, size_t group, bool may_remov
 			return;
 		checkpoint = new_group(world, group, target);
 		request_put(world, group, 0, &checkpoint);
-	} else if (may_remove && draw(world, 3) == 0) {
+	} else if (may_remove && world->has_trims && draw(world, 2) == 0) {
 		world->trimmed = u64_max(world->trimmed, target);
 		request(world, &(struct stream_command){STREAM_TRIM, .offset = target});
 	} else if (may_remove) {
@@ -360,7 +356,7 @@ static void operate(struct unfinished_world *world, size_t group, bool may_remov
 		ASSERT(checkpoint_decode(stored.bytes, &checkpoint) == OK);
 		if (world->is_enabled && draw(world, 2) == 0)
 			operate_live(world, leader, &checkpoint, target);
-		else if (edit_checkpoint(world, &checkpoint, target))
+		else if (edit_checkpoint(world, &checkpoint))
 			request_put(world, group, stored.version, &checkpoint);
 		checkpoint_records_fini(&checkpoint.records);
 	}
@@ -563,6 +559,7 @@ static void choose_workload(struct unfinished_world *world)
 
 	ASSERT(criteria_encode(&even, 1, &world->filter) == OK);
 	world->stream.timing = raft_timing_default; /* heartbeats are most of the cost of a seed */
+	world->has_trims = draw(world, 2) == 0;
 	if (draw(world, 3) == 0)
 		world->offered = world->to_restore = 2 + draw(world, 40);
 	else if (draw(world, 2) == 0)

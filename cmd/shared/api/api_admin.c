@@ -43,6 +43,15 @@ static bool read_offsets(const struct api_value member[API_MEMBERS], struct buff
 	return true;
 }
 
+/* A `dismiss` that selects no record. */
+static bool clears_only_count(const struct api_request *request)
+{
+	const struct api_value *member = request->member;
+
+	return request->action == API_DO_DISMISS_RECORDS && !member[API_OFFSET].name && !member[API_OFFSETS].name &&
+		!member[API_ALL].name;
+}
+
 bool api_admin_read(struct api_request *request, struct api_error *error)
 {
 	const struct api_value *member = request->member;
@@ -51,7 +60,8 @@ bool api_admin_read(struct api_request *request, struct api_error *error)
 		return api_fail(error, 400, "usage", "'ordered' and 'order_by' cannot be combined");
 	if (request->action == API_DO_EDIT_GROUP && !member[API_ATTEMPTS].name && !member[API_BACKOFF].name)
 		return api_fail(error, 400, "usage", "'edit-group' needs 'attempts' or 'backoff'");
-	return !(request->route->form.optional & API_BIT(API_OFFSETS)) || read_offsets(member, &request->offsets, error);
+	return !(request->route->form.optional & API_BIT(API_OFFSETS)) || clears_only_count(request) ||
+		read_offsets(member, &request->offsets, error);
 }
 
 struct admin_order api_admin_order(const struct api_request *request)
@@ -63,10 +73,10 @@ struct admin_order api_admin_order(const struct api_request *request)
 		.position = request->selection.from.origin,
 		.date = request->selection.from.date,
 		.operation = {.kind = member[API_NOW].name ? OPERATION_RETRY_NOW : orders[request->action].kind,
-			.is_for_all = member[API_ALL].name != NULL,
+			.is_for_all = member[API_ALL].name != NULL || clears_only_count(request),
 			.offsets = buffer_bytes(&request->offsets),
 			.retry = request->group.mode.retry,
-			.flags = request->group.clears},
+			.flags = clears_only_count(request) ? OPERATION_SPARES_FAILED : request->group.clears},
 		.mode = request->group.mode,
 		.criteria = criteria_bytes(request->selection.criteria),
 		.accepts_policy = member[API_IF_ABSENT].name != NULL};

@@ -94,7 +94,7 @@ static const struct api_extra {
 	{"stream", "retry", API_DO_RETRY_RECORDS, API_GIVES_GROUP_CHANGE, {GROUP, RECORD_CHOICE | API_BIT(API_NOW)},
 		"Deliver failed records again, or end the wait of delayed ones."},
 	{"stream", "dismiss", API_DO_DISMISS_RECORDS, API_GIVES_GROUP_CHANGE, {GROUP, RECORD_CHOICE},
-		"Discard failed records."},
+		"Clear the count of lost records, or discard failed records."},
 	{"stream", "rewind", API_DO_REWIND, API_GIVES_GROUP_CHANGE, {GROUP | API_BIT(API_REWIND_TO), 0},
 		"Move a consumer group."},
 	{COLLECTIONS, "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the size and the settings."},

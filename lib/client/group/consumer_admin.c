@@ -123,6 +123,12 @@ static enum admin_verdict compare(const struct admin_order *order, const struct 
 	return has_policy || order->accepts_policy ? ADMIN_DONE : ADMIN_OTHER_POLICY;
 }
 
+static bool may_discard_spared(const struct consumer_admin *admin)
+{
+	return group_operation_spares_failed(&admin->order.operation) && !admin->order.is_upgraded &&
+		checkpoint_summarize(&admin->group, admin->info.first, admin->info.next).failed > 0;
+}
+
 static void on_found(struct consumer_admin *admin)
 {
 	const struct admin_order *order = &admin->order;
@@ -133,6 +139,8 @@ static void on_found(struct consumer_admin *admin)
 		end(admin, compare(order, &admin->group));
 	else if (misses_records(admin))
 		end(admin, ADMIN_MISSED);
+	else if (may_discard_spared(admin))
+		fail(admin, ERROR_OLDER_MEMBER);
 	else if (order->action == ADMIN_OPERATE)
 		admin->phase = ADMIN_AT_LEADER;
 	else if (admin->group.members > 0)

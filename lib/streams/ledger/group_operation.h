@@ -33,6 +33,7 @@ enum group_operation_kind {
 
 enum group_operation_flag {
 	OPERATION_ASSUMES_DEAD = 1, /* PAUSE: the lost members (member_roster.h) run no command */
+	OPERATION_SPARES_FAILED = 1, /* DISMISS with is_for_all: only the count is cleared. A leader of 0.8 ignores this */
 	OPERATION_CLEARS_ATTEMPTS = 2, /* EDIT: the stream's value applies again */
 	OPERATION_CLEARS_BACKOFF = 4,
 	OPERATION_FLAGS = 7
@@ -48,6 +49,11 @@ struct group_operation {
 	struct retry_policy retry; /* EDIT: its unset parts do not change */
 	unsigned flags;
 };
+
+static inline bool group_operation_spares_failed(const struct group_operation *operation)
+{
+	return operation->kind == OPERATION_DISMISS && (operation->flags & OPERATION_SPARES_FAILED);
+}
 
 enum group_verdict {
 	OPERATION_DONE,

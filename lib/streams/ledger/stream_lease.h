@@ -86,7 +86,7 @@ enum stream_lease_verdict {
 	STREAM_LEASE_NO_GROUP, /* CLAIM: the stream lets no claim create one. Otherwise: every lease is lost */
 	STREAM_LEASE_CONFLICT, /* CLAIM: the group has another filter or order */
 	STREAM_LEASE_NO_ROOM, /* for another group, or for another request that waits */
-	STREAM_LEASE_REPEATED, /* CLAIM: its answer was lost, or the group is not ready. Claim again, with `replaced` set */
+	STREAM_LEASE_REPEATED, /* CLAIM: it was woken, lost its answer or came too early. Claim again, with `replaced` set */
 	STREAM_LEASE_MISSED, /* CLAIM: a new group would start at records that may have been deleted */
 	STREAM_LEASE_PAST_END /* CLAIM: it would start after the end */
 };

@@ -448,12 +448,13 @@ static bool is_open_for_delivery(struct crew *crew)
 /* Claims come before members, because a caller that claims is idle. */
 static msec deliver_to_claims(struct crew *crew, msec now)
 {
-	if (crew->callers.waiting_count == 0 || crew->account->is_on_hold || !is_open_for_delivery(crew))
+	if (crew->callers.waiting_count == 0 || crew->account->is_on_hold || crew->commit.rewound_from != 0 ||
+		!is_open_for_delivery(crew))
 		return MSEC_NEVER;
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
-	crew_fill_claims(crew, now);
-	return MSEC_NEVER;
+	crew_serve_claims(crew, now);
+	return now < crew->callers.woken_until ? crew->callers.woken_until : MSEC_NEVER;
 }
 
 /* These two return when delivery can continue without another event, or MSEC_NEVER. */
@@ -500,6 +501,8 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 		return MSEC_NEVER;
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
+	if (now < crew->callers.woken_until)
+		return crew->callers.woken_until;
 	msec delayed_until = crew_delay_successor(crew, now, out);
 	if (delayed_until != 0)
 		return delayed_until;

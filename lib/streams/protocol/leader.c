@@ -180,11 +180,24 @@ void leader_set_cache(struct producer *producer, size_t size)
 	producer->options.keep = size;
 }
 
+/* Until a rewind is committed, the stream deletes the records that the group had finished. It has opened none of them again. */
+static void pass_finished(struct crew *crew, uint64_t first)
+{
+	uint64_t end = u64_min(first, crew->commit.rewound_from);
+
+	if (end <= crew->account->cursor)
+		return;
+	crew->account->cursor = end;
+	record_cursor_fini(&crew->fresh);
+	crew_note_cursor(crew);
+}
+
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out)
 {
 	if (first <= producer_first(producer))
 		return;
 	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		pass_finished(crew, first);
 		drop_deleted(crew->account, first);
 		crew->account->lost += checkpoint_records_expire(&crew->commit.failed, first);
 		crew->account->failed = crew->commit.failed.count;

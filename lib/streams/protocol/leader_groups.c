@@ -107,6 +107,7 @@ static void encode(const struct crew *crew, struct buffer *out, struct buffer *e
 		.lessees = buffer_bytes(&account->lessees),
 		.cursor = account->cursor,
 		.exposed = u64_max(account->exposed, crew->commit.next_horizon),
+		.rewound_from = crew->commit.rewound_from,
 		.missed = account->missed,
 		.lost = account->lost,
 		.epoch = account->epoch,
@@ -132,6 +133,10 @@ static void confirm(struct crew *crew, msec now, struct outbox *out)
 	commit->horizon = commit->next_horizon;
 	commit->valid_until = commit->encoded_at + CHECKPOINT_AGE_MAX;
 	commit->due = commit->members > 0 ? commit->encoded_at + CHECKPOINT_EVERY : MSEC_NEVER;
+	if (commit->rewound_from != 0 && crew_has_committed_edit(crew, commit->rewind_edit)) {
+		commit->rewound_from = 0;
+		commit->due = now;
+	}
 	if (crew_attendance(crew) > 0)
 		crew_feed(crew, now, out);
 }
@@ -325,7 +330,10 @@ bool leader_on_checkpoint(struct producer *producer, msec now, const struct stor
 		return true;
 	bool is_valid = checkpoint_decode(group->checkpoint, &checkpoint) == OK;
 	bool is_new = crew == NULL;
+	checkpoint_finish_before(&checkpoint, u64_min(checkpoint.rewound_from, producer_first(producer)));
 	crew = restore(producer, now, &group->name, &checkpoint);
+	if (checkpoint.rewound_from != 0)
+		crew->commit.due = now;
 	if (is_new)
 		crew_leases_inherit(crew, now);
 	crew->commit.version = crew->commit.next_version = group->version;

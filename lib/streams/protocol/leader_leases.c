@@ -1,7 +1,8 @@
 /*
  * leader_leases.c - serves the requests of ledger/stream_lease.h; see leader.h.
  *
- *      claim ---> waiting --- records are ready ---> answered --- the commit ---> the answer is sent, and its leases start
+ *      claim --+-- records are ready ---> answered --- the commit ---> the answer is sent, and its leases start
+ *              +-- none is ---> waiting --- records are ready ---> woken: its caller claims again
  *
  *      H1  An answer that grants, renews or ends a lease waits for a checkpoint that was taken after the request. So every
  *          later leader has that state, and starts after the time from which the caller counts its lease.
@@ -10,6 +11,8 @@
  *      H4  A dropped lease counts as running until it would have expired, or its holder reports a result. An ordered group
  *          delivers nothing until then.
  *      H5  A copy of a claim never takes records from its holder, whose caller may have them.
+ *      H6  A claim that has waited gets no record, because its caller may have died unnoticed.
+ *      H7  A lease survives a recovery of the stream, although that starts a new run.
  */
 #include "streams/protocol/leader.h"
 
@@ -24,6 +27,8 @@
 #define ANSWERS_SHARE 4 /* or this fraction of its allowance, */
 #define ANSWERS_BYTES_MIN (16u * KIB) /* but at least this */
 #define ITEM_OVERHEAD (32 + STAMP_ORIGIN_MAX) /* bytes beside an encoded record */
+#define WAKE_AT_ONCE 2 /* claims; each that returns and leaves records wakes as many again */
+#define WAKE_PATIENCE 100 /* msec after which all others are woken, if none has returned */
 #define ACTIVE_FOR 5000 /* msec after its last lease or request in which a group keeps what it has read ahead */
 
 /* A request that has not been answered. */
@@ -37,7 +42,7 @@ struct lease_call {
 	/* CLAIM; otherwise 0. */
 	uint64_t holder, count;
 	msec received_at, wait;
-	bool waits;
+	enum { CALL_IS_ANSWERED, CLAIM_IS_NEW, CLAIM_HAS_WAITED } phase; /* a claim stays new while its records are read */
 };
 
 size_t crew_member_count(const struct crew *crew)
@@ -197,7 +202,7 @@ static void answer_after_commit(struct crew *crew, struct lease_call *call)
 /* A claim without records changes nothing, unless it has created its group. */
 static void end_wait(struct crew *crew, struct lease_call *claim)
 {
-	claim->waits = false;
+	claim->phase = CALL_IS_ANSWERED;
 	crew->callers.waiting_count--;
 	if (claim->answer.count > 0 || crew->commit.version == 0)
 		answer_after_commit(crew, claim);
@@ -272,23 +277,52 @@ static bool fill(struct crew *crew, msec now, struct lease_call *claim)
 	return claim->answer.count > 0;
 }
 
-void crew_fill_claims(struct crew *crew, msec now)
+/* Returns false if a new claim is left without records. */
+static bool fill_new_claims(struct crew *crew, msec now)
 {
 	LIST_EACH_OF_SAFE (struct lease_call, claim, place, &crew->callers.waiting) {
+		if (claim->phase != CLAIM_IS_NEW)
+			continue;
 		if (crew->callers.answer_bytes >= answers_limit(crew) || !fill(crew, now, claim))
-			return;
+			return false;
 		claim->answer.run = crew->producer->run;
 		claim->answer.epoch = crew->account->epoch;
 		claim->answer.waited = now - claim->received_at;
 		crew->turns++;
 		end_wait(crew, claim);
 	}
+	return true;
+}
+
+/* H6 */
+static void wake_claims(struct crew *crew, msec now)
+{
+	struct crew_callers *callers = &crew->callers;
+	size_t count = callers->woken_until != 0 ? SIZE_MAX : WAKE_AT_ONCE;
+
+	if (callers->waiting_count == 0 || now < callers->woken_until || callers->answer_bytes >= answers_limit(crew) ||
+		next_record(crew, now, &(struct work_batch){.count = 0}) == NULL)
+		return;
+	callers->woken_until = now + WAKE_PATIENCE;
+	while (count-- > 0 && callers->waiting_count > 0) {
+		struct lease_call *claim = LIST_OF(callers->waiting.next, struct lease_call, place);
+
+		claim->answer.verdict = STREAM_LEASE_REPEATED;
+		end_wait(crew, claim);
+	}
+}
+
+void crew_serve_claims(struct crew *crew, msec now)
+{
+	if (fill_new_claims(crew, now))
+		wake_claims(crew, now);
 }
 
 /* A claim does not report an empty group while records may only be delayed. Returns when the next one ends. */
 static msec end_waits(struct crew *crew, msec now)
 {
-	bool is_delayed = crew->asks || crew_has_scanned_enough(crew) || now < crew->reclaim_until ||
+	bool is_reading = crew->asks || crew_has_scanned_enough(crew);
+	bool is_delayed = is_reading || now < crew->reclaim_until || crew->commit.rewound_from != 0 ||
 		crew->callers.answer_bytes >= answers_limit(crew);
 	msec due = MSEC_NEVER;
 
@@ -296,6 +330,8 @@ static msec end_waits(struct crew *crew, msec now)
 	LIST_EACH_OF_SAFE (struct lease_call, claim, place, &crew->callers.waiting) {
 		msec until = claim->received_at + (is_delayed ? STREAM_CLAIM_WAIT_MAX : claim->wait);
 
+		if (!is_reading)
+			claim->phase = CLAIM_HAS_WAITED;
 		if (now < until) {
 			due = msec_min(due, until);
 			continue;
@@ -311,7 +347,7 @@ static void cancel(struct crew *crew, uint64_t holder)
 	struct lease_call *claim = number_table_get(&crew->callers.claims, holder);
 	struct record_lease *lease;
 
-	if (claim != NULL && claim->waits)
+	if (claim != NULL && claim->phase != CALL_IS_ANSWERED)
 		end_wait(crew, claim);
 	while ((lease = lease_table_first_of(&crew->callers.leases, holder)) != NULL) {
 		return_lease(crew, lease);
@@ -376,7 +412,8 @@ static enum stream_lease_verdict take_claim(struct crew *crew, msec now, uint64_
 	call->count = claim->count;
 	call->received_at = now;
 	call->wait = claim->wait;
-	call->waits = true;
+	call->phase = CLAIM_IS_NEW;
+	callers->woken_until = 0;
 	number_table_put(&callers->claims, claim->holder, call);
 	list_append(&callers->waiting, &call->place);
 	callers->waiting_count++;
@@ -385,9 +422,10 @@ static enum stream_lease_verdict take_claim(struct crew *crew, msec now, uint64_
 
 /* ---- results ---- */
 
+/* H7 */
 static bool belongs(const struct crew *crew, const struct stream_lease *lease)
 {
-	return lease->run == crew->producer->run && lease->epoch == crew->account->epoch;
+	return lease->epoch == crew->account->epoch;
 }
 
 static struct record_lease *find_lease(const struct crew *crew, struct stream_lease lease)
@@ -412,7 +450,7 @@ static enum stream_lease_verdict find_group(const struct producer *producer, str
 	return *out != NULL ? STREAM_LEASE_ANSWERED : STREAM_LEASE_NO_GROUP;
 }
 
-/* Changes the outcome of each lost lease whose record is neither open nor failed. */
+/* Changes the outcome of each lost lease whose record is neither open nor failed. Another run may have reused its offset. */
 static void find_finished(const struct crew *crew, struct bytes leases, uint8_t *outcome)
 {
 	struct checkpoint_records unfinished = {.record = NULL};
@@ -424,8 +462,8 @@ static void find_finished(const struct crew *crew, struct bytes leases, uint8_t 
 	for (size_t i = 0; i < count; i++) {
 		struct stream_lease lease = stream_lease_at(leases, i);
 
-		if (outcome[i] == STREAM_LEASE_LOST && belongs(crew, &lease) && lease.offset < crew->account->cursor &&
-			checkpoint_records_find(&unfinished, lease.offset) == NULL)
+		if (outcome[i] == STREAM_LEASE_LOST && belongs(crew, &lease) && lease.run == crew->producer->run &&
+			lease.offset < crew->account->cursor && checkpoint_records_find(&unfinished, lease.offset) == NULL)
 			outcome[i] = STREAM_LEASE_FINISHED;
 	}
 	checkpoint_records_fini(&unfinished);

@@ -103,7 +103,10 @@ static uint64_t move(struct crew *crew, msec now, uint64_t wanted, struct outbox
 
 	crew_disconnect_members(crew, now, out); /* this can move the cursor back */
 	uint64_t skipped = u64_less(offset, account->cursor);
+	uint64_t finished = u64_min(account_first_needed(account), failed->count > 0 ? failed->record[0].offset : UINT64_MAX);
 
+	crew->commit.rewound_from = u64_max(crew->commit.rewound_from, finished);
+	crew->commit.rewind_edit = crew->commit.edits;
 	LIST_EACH_OF (const struct open_record, record, place, &account->open) {
 		if (record->offset < offset && record->block == BLOCK_NONE)
 			skipped++;
@@ -144,7 +147,8 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 		break;
 	case OPERATION_RETRY:
 	case OPERATION_DISMISS:
-		result.records = crew_is_ordered(crew) ? clear_blocking(crew, operation) : clear_listed(crew, operation);
+		if (!group_operation_spares_failed(operation))
+			result.records = (crew_is_ordered(crew) ? clear_blocking : clear_listed)(crew, operation);
 		result.lost = operation->kind == OPERATION_DISMISS && operation->is_for_all ? account->lost : 0;
 		account->lost -= result.lost;
 		break;

@@ -551,6 +551,7 @@ struct crew_commit {
 	struct buffer receipts;                /* as in struct group_checkpoint */
 	uint64_t edits;                        /* calls of crew_note_edit */
 	uint64_t next_edits, committed_edits;  /* of these: in the last checkpoint taken, and in the committed one */
+	uint64_t rewound_from, rewind_edit;    /* as in struct group_checkpoint, until that edit is committed */
 	uint64_t requests;                     /* of callers, which need a commit but do not stop delivery */
 	uint64_t next_requests, committed_requests;
 	struct queue results;                  /* of operations that wait for their commit; see leader_operations.c */
@@ -566,6 +567,7 @@ struct crew_callers {
 	size_t calls, waiting_count;
 	size_t answer_bytes;
 	msec active_until;                     /* 0: the group has no callers */
+	msec woken_until;                      /* ready records are left to a woken claim until then; 0: none is awaited */
 	bool needs_feed;
 };
 
@@ -790,7 +792,7 @@ size_t crew_member_count(const struct crew *crew);             /* with holders a
 size_t crew_callers_memory(const struct crew *crew);           /* bytes */
 void crew_callers_restore(struct crew *crew, msec now);        /* from the records with is_leased and `holder` */
 void crew_callers_fini(struct crew *crew);
-void crew_fill_claims(struct crew *crew, msec now);
+void crew_serve_claims(struct crew *crew, msec now);           /* fills new claims, and wakes waiting ones */
 void crew_drop_lease(struct crew *crew, struct open_record *record); /* if it has one; the caller finishes the record */
 void crew_drop_leases(struct crew *crew, msec now);            /* likewise for all records */
 

@@ -20,7 +20,7 @@ struct stage {
 	struct outbox out;
 	struct producer *producer;
 	msec now;
-	uint64_t written, keys;
+	uint64_t first, written, keys, run;
 	size_t record_size;
 	bool is_log_stalled, is_disk_stalled;
 	struct buffer proposed, committed;
@@ -102,7 +102,11 @@ static void run(struct stage *stage, msec duration)
 /* Starts a term with what is committed. */
 static void elect(struct stage *stage)
 {
-	struct past past = {.next = stage->written, .run = &(struct stream_run){77, 0}, .runs = 1, .was_clean = true};
+	struct past past = {.first = stage->first,
+		.next = stage->written,
+		.run = &(struct stream_run){stage->run, 0},
+		.runs = 1,
+		.was_clean = true};
 
 	if (stage->producer != NULL)
 		producer_free(stage->streams, stage->producer, &stage->out);
@@ -142,6 +146,7 @@ static int set_up(void **state)
 
 	stage->now = 1000;
 	stage->keys = 2;
+	stage->run = 77;
 	stage->record_size = RECORD_SIZE;
 	stage->claim = (struct stream_claim){group, .label = bytes_of_text("billing")};
 	stage->streams = streams_new(&(struct streams_options){.self = mesh_id(1), .seed = 5}, stage->now);
@@ -344,13 +349,74 @@ static void a_claim_waits_as_a_member_and_writes_nothing_when_it_ends(void **sta
 	struct reply *first = claim(stage, 5), *second = claim(stage, 5);
 
 	assert_int_equal(backlog_of(stage).members, 2);
-	run(stage, 700);
-	append(stage, 2);
-	assert_int_equal(expect_claim(first, 0, 2, 0)->answer.waited, 700);
-	assert_false(second->has_arrived);
 	stage->is_log_stalled = true;
-	run(stage, 2300);
+	run(stage, 2999);
+	assert_false(first->has_arrived);
+	run(stage, 1);
+	expect_claim(first, 0, 0, 0);
 	expect_claim(second, 0, 0, 0);
+}
+
+static size_t count_woken(struct reply *const *waiting, size_t count)
+{
+	size_t woken = 0;
+
+	for (size_t i = 0; i < count; i++)
+		woken += waiting[i]->has_arrived && waiting[i]->answer.verdict == STREAM_LEASE_REPEATED;
+	return woken;
+}
+
+static void records_wake_a_few_claims_and_all_if_none_returns(void **state)
+{
+	struct stage *stage = *state;
+	struct reply *waiting[9];
+
+	stage->claim.wait = 3000;
+	for (size_t i = 0; i < 9; i++)
+		waiting[i] = claim(stage, 1);
+	append(stage, 2);
+	assert_int_equal(count_woken(waiting, 9), 2);
+	assert_int_equal(backlog_of(stage).in_flight, 0);
+	expect_claim(claim(stage, 1), 0, 1, 0);
+	assert_int_equal(count_woken(waiting, 9), 4);
+	expect_claim(claim(stage, 1), 1, 1, 0);
+	run(stage, 1000);
+	assert_int_equal(count_woken(waiting, 9), 4);
+	append(stage, 1);
+	run(stage, 99);
+	assert_int_equal(count_woken(waiting, 9), 6);
+	run(stage, 1);
+	assert_int_equal(count_woken(waiting, 9), 9);
+	assert_false(record_of(expect_claim(claim(stage, 1), 2, 1, 0), 0).is_again);
+}
+
+static void a_claim_gets_the_records_that_are_read_for_it(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 2);
+	elect(stage);
+	stage->is_disk_stalled = true;
+	struct reply *reading = claim(stage, 5);
+
+	run(stage, 700);
+	stage->is_disk_stalled = false;
+	run(stage, 0);
+	assert_int_equal(expect_claim(reading, 0, 2, 0)->answer.waited, 700);
+}
+
+static void a_lease_survives_a_recovery(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 1);
+	struct reply *first = claim(stage, 1);
+
+	stage->run++;
+	elect(stage);
+	assert_int_equal(report(stage, STREAM_LEASE_RENEW, first), STREAM_LEASE_APPLIED);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, first), STREAM_LEASE_APPLIED);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, first), STREAM_LEASE_LOST);
 }
 
 static void a_cancelled_claim_costs_no_attempt(void **state)
@@ -586,6 +652,46 @@ static void a_rewind_reports_the_records_that_are_deleted_before_its_commit(void
 	stage->is_log_stalled = false;
 	run(stage, 0);
 	assert_int_equal(last_result(stage).lost, 3);
+	assert_int_equal(backlog_of(stage).lost, 0);
+	leader_trim(stage->producer, stage->now, 4, &stage->out);
+	assert_int_equal(backlog_of(stage).lost, 1);
+}
+
+static void a_new_leader_counts_only_the_unfinished_records_that_a_rewind_has_missed(void **state)
+{
+	struct stage *stage = *state;
+	struct group_checkpoint checkpoint = {.cursor = 1, .rewound_from = 4, .epoch = 5};
+
+	append(stage, 8);
+	for (stage->first = 3; stage->first < 7; stage->first += 3) {
+		uint64_t lost = stage->first == 3 ? 0 : 2;
+		struct group_checkpoint next;
+
+		assert_int_equal(checkpoint_summarize(&checkpoint, stage->first, 8).lost, lost);
+		buffer_clear(&stage->committed);
+		checkpoint_encode(&checkpoint, &stage->committed);
+		stage->version = 1;
+		elect(stage);
+		assert_int_equal(checkpoint_decode(buffer_bytes(&stage->committed), &next), OK);
+		assert_true(next.cursor == stage->first && next.lost == lost && next.rewound_from == 0);
+	}
+}
+
+static void a_dismissal_of_the_count_spares_the_failed_records(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 2);
+	for (int i = 0; i < 2; i++)
+		send_leases(stage, (struct stream_lease_request){STREAM_LEASE_FAIL, .failure.is_rejected = true},
+			claim(stage, 1), 1);
+	leader_trim(stage->producer, stage->now, 1, &stage->out);
+	assert_true(leader_operate(stage->producer, stage->now, 1,
+		&(struct group_operation){OPERATION_DISMISS, group, .is_for_all = true, .flags = OPERATION_SPARES_FAILED},
+		&stage->out));
+	run(stage, 0);
+	assert_int_equal(last_result(stage).lost, 1);
+	assert_true(backlog_of(stage).lost == 0 && backlog_of(stage).failed == 1);
 }
 
 static void a_new_group_waits_out_the_leases_of_a_deleted_one(void **state)
@@ -620,7 +726,8 @@ static void a_hold_stops_claims_but_no_results(void **state)
 	struct reply *waiting = claim(stage, 1);
 
 	operate(stage, OPERATION_RESUME);
-	expect_claim(waiting, 1, 1, 0);
+	assert_int_equal(count_woken(&waiting, 1), 1);
+	expect_claim(claim(stage, 1), 1, 1, 0);
 }
 
 static void the_first_claim_creates_the_group(void **state)
@@ -698,6 +805,9 @@ int main(void)
 		TEST(answers_follow_a_commit_that_requests_share),
 		TEST(expiry_counts_an_attempt_and_release_does_not),
 		TEST(a_claim_waits_as_a_member_and_writes_nothing_when_it_ends),
+		TEST(records_wake_a_few_claims_and_all_if_none_returns),
+		TEST(a_claim_gets_the_records_that_are_read_for_it),
+		TEST(a_lease_survives_a_recovery),
 		TEST(a_cancelled_claim_costs_no_attempt),
 		TEST(a_resent_claim_leaves_its_records_until_it_is_replaced),
 		TEST(failures_halve_the_batch_and_only_one_lease_is_rejected),
@@ -711,6 +821,8 @@ int main(void)
 		TEST(a_lease_that_a_rewind_drops_counts_as_running_but_delays_no_claim),
 		TEST(a_new_leader_waits_for_members_that_may_have_got_records_since_the_checkpoint),
 		TEST(a_rewind_reports_the_records_that_are_deleted_before_its_commit),
+		TEST(a_new_leader_counts_only_the_unfinished_records_that_a_rewind_has_missed),
+		TEST(a_dismissal_of_the_count_spares_the_failed_records),
 		TEST(a_new_group_waits_out_the_leases_of_a_deleted_one),
 		TEST(a_hold_stops_claims_but_no_results),
 		TEST(the_first_claim_creates_the_group),

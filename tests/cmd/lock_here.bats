@@ -216,17 +216,17 @@ tidy() { rm -r "$(MOSAIK_PEERS='' mosaik-catalog -v peers 2>&1 | grep -o "/tmp/m
 }
 
 @test "the rest of the command's group may finish its output, and the lock is held meanwhile" {
-	local status
-	for status in 0 3; do
+	local code
+	for code in 0 3; do
 		rm -f exited gate out
 		mkfifo gate
 		background mosaik-group lock "$l" --grace 1h -- \
-			bash -c 'exec > >(cat >all; : >exited; cat gate all >out); echo $$ >command; seq 3; exit "$0"' "$status" 2>lock.err
+			bash -c 'exec > >(cat >all; : >exited; cat gate all >out); echo $$ >command; seq 3; exit "$0"' "$code" 2>lock.err
 		eventually test -e exited
 		eventually is_not_running "$(cat command)"
 		MOSAIK_RUNTIME_DIR=$PWD/other run -75 mosaik-group lock "$l" --try -- true
 		: >gate
-		ends_with "$pid" "$status"
+		ends_with "$pid" "$code"
 		[ "$(xargs <out)" = '1 2 3' ]
 		[ ! -s lock.err ]
 	done

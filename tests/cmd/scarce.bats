@@ -94,7 +94,7 @@ confined() {
 	start_lock_server
 	install -d -m 700 -o 64321 its     # a lock needs a folder of its user's
 	export MOSAIK_RUNTIME_DIR=$PWD/its
-	for count in 1 2; do
+	for count in 2 3; do # the log has a thread
 		confined "$count" mosaik-group lock "l$count" -W "$(scaled 60)" --no-local -- true
 		[ "$exit_status" = 125 ]
 		grep -q "cannot run 'true': Resource temporarily unavailable" err

@@ -150,6 +150,17 @@ open_gate() { flock -u 8; }
 	eventually test -e spared
 }
 
+@test "an ordered member waits for the processes of a command, and fails the record if it has to stop them" {
+	offer ordered '{"k":1}' '{"k":2}'
+	# The first child continues once the command has exited.
+	"${worker[@]}" -c 1 -- sh -c '{ while [ -e /proc/$$ ]; do :; done; touch finished; } &'
+	[ -e finished ]
+	run "${worker[@]}" -c 1 --attempts 1 -- sh -c 'tail -f /dev/null &'
+	[[ $output == *'its remaining processes had to be stopped'* ]]
+	has_failed() { [ "$(mosaik-stream failed "$name" -j | jq .status)" = 125 ]; }
+	eventually has_failed
+}
+
 @test "--attempts inf overrides the stream's limit, until a member sets another" {
 	ready mosaik-produce --retry 1 --keep 1M --linger inf --undelivered dead -m a events
 	mosaik-consume events --as g -W "$(scaled 60)" --attempts inf -c 2 -- false

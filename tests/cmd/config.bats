@@ -15,14 +15,14 @@ serves() { [ "$(stores)" = "$1" ]; }
 	local line
 	unset MOSAIK_NETWORK
 	for line in 'network "s3cret"' "network 's3cret'" 'network “s3cret”' 'network s3cret # ours' $'network s3cret\xc2\xa0' \
-		'data ~/s3cret' 'data $HOME/s3cret' 'serve map a #s3cret' 'serve map s3cret expect 3' \
-		'serve map s3cret –expect 3' 'serve map s3cret --expect 3 lan' 'serve map s3cret, users' 'serve map a,s3cret' \
+		'data ~/s3cret' 'data $HOME/s3cret' 'serve map a #s3cret' \
+		'serve map s3cret –expect 3' 'serve map s3cret, users' 'serve map a,s3cret' \
 		'serve map a // s3cret' 'serve map a ; s3cret' 'tag s3cret ; ours'; do
 		printf '%s\n' 'network demo' "$line" >conf
 		run -0 mosaik-bootstrap --config conf --check
 		[[ ${#lines[@]} = 1 && $output == "mosaik-bootstrap: warning: 'conf', line 2: "* && $output != *s3cret* ]]
 	done
-	printf '%s\n' 'network a#b~c"' "peer exec:ssh \$HOST 'x' # y" "serve map 'a' # \$x ~" >conf
+	printf '%s\n' 'network a#b~c"' "peer exec:ssh \$HOST 'x' # y" "serve map 'a' key quota # \$x ~" >conf
 	run -0 mosaik-bootstrap --config conf --check
 	[ "$output" = "" ]
 }

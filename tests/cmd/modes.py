@@ -12,6 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 PROGRAMS = "access backup catalog group key node stream tdx map set vec cell once pqueue".split()
 COLLECTIONS = "map set vec cell once pqueue".split()
+# The offline subcommands of these programs omit the network's options from their help, but accept them for wrappers.
+UNLISTED = dict.fromkeys(["access", "backup"], "network network-file peer identity bind no-local discover timeout wait".split())
 VALUES = {"SIZE": "1M", "RATE": "1M", "KIND": "lines"}
 REFUSAL = re.compile(r"mosaik-\w+: error\[usage\]: --([a-z-]+) does not apply "
                      r"(to '[a-z-]+'|with(?:out)? (?:--[a-z-]+|a command after '--'))(?:; .+)?")
@@ -55,7 +57,7 @@ def walk_subcommands(pool):
         subcommands, samples = table(program)
         listed = {subcommand: table(program, subcommand)[1] for subcommand in subcommands}
         for name, sample in samples.items():
-            takers = [subcommand for subcommand in subcommands if name in listed[subcommand]]
+            takers = [subcommand for subcommand in subcommands if name in [*listed[subcommand], *UNLISTED.get(program, [])]]
             # The collections are one executable, so they share their cases. An option of all subcommands needs only one.
             for subcommand in subcommands[:1] if takers == subcommands else subcommands:
                 key = (program in COLLECTIONS or program, subcommand, name, subcommand in takers)

@@ -8,7 +8,10 @@
 
 #include "cmd/shared/locks/lock_service.h"
 #include "consensus/state/store_settings.h"
+#include "mesh/access/access.h"
+#include "mesh/discovery/group_name.h"
 #include "node/fault_note.h"
+#include "node/node_access.h"
 
 #define SUBJECT_SIZE (API_NAME_MAX + 16)
 #define DETAIL_SIZE 1024
@@ -48,9 +51,7 @@ static void describe_detail(const struct group_client *client, const struct grou
 {
 	const struct find_result *found = &client->found;
 
-	if (outcome->cause == CAUSE_UNLISTED && found->near[0] != '\0')
-		snprintf(out, DETAIL_SIZE, "; did you mean '%s'?", found->near);
-	else if (outcome->cause == CAUSE_AMBIGUOUS)
+	if (outcome->cause == CAUSE_AMBIGUOUS)
 		snprintf(out, DETAIL_SIZE, ", with types '%s' and '%s'; destroy or stop one (see 'mosaik catalog stores')",
 			found->group.types, found->other.types);
 	else if (outcome->cause == CAUSE_FULL)
@@ -101,4 +102,29 @@ void channel_error_of(const struct channel *channel, struct group_outcome outcom
 	else
 		api_fail(out, row->status, row->word ? row->word : error_name(outcome.reason), "%s%s%s%s", row->before, subject,
 			row->after, detail);
+}
+
+void channel_error_suggest(const struct channel *channel, const struct token_grant *grant, struct api_error *error)
+{
+	const char *listed = channel->client.found.near;
+	const struct group_name near = group_name_read(listed);
+	char kind[ENTRY_NAME_MAX], name[ENTRY_NAME_MAX];
+	const struct access_target target = {kind, name};
+	size_t size = strlen(error->detail);
+
+	if (listed[0] == '\0' || channel->kind == API_LOCK || channel->kind == API_REGISTRY)
+		return;
+	snprintf(kind, sizeof kind, "%.*s", (int)near.kind.size, (const char *)near.kind.data);
+	snprintf(name, sizeof name, "%.*s", (int)near.name.size, (const char *)near.name.data);
+	const struct access *access = node_access(channel->pool->catalog->node);
+
+	/* Every other verb includes one of these three. */
+	const enum access_verb verbs[] = {strcmp(kind, "stream") == 0 ? ACCESS_PEEK : ACCESS_READ, ACCESS_WRITE, ACCESS_SERVE};
+
+	for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
+		if (access_may(access, verbs[i], &target) && (!grant || token_grants(grant, verbs[i], &target))) {
+			snprintf(error->detail + size, sizeof error->detail - size, "; did you mean '%s'?", listed);
+			return;
+		}
+	}
 }

@@ -188,6 +188,7 @@ static int run(struct gateway *gateway, struct http_server_options *options)
 		.signalled = &gateway->signalled};
 	catalog->common.timeout = MSEC_NEVER;
 	catalog->common.has_timeout = false;
+	runner->tokens = &gateway->tokens;
 	runner->timeout = gateway->settings.common.timeout;
 	list_init(&runner->tasks);
 	channel_pool_init(&runner->channels, catalog, &gateway->settings.keys);

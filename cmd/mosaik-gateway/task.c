@@ -8,6 +8,7 @@
 
 #include "client/survey/recall.h"
 #include "core/base/memory.h"
+#include "cmd/shared/api/api_guard.h"
 #include "cmd/shared/client/absence_text.h"
 #include "cmd/shared/client/placement.h"
 #include "cmd/shared/formats/json_put.h"
@@ -271,6 +272,17 @@ static void await_registry(struct task *task)
 
 /* ---- failures ---- */
 
+/* The token is looked up again only here, which keeps that cost out of requests that succeed. */
+static void suggest_store(struct task *task)
+{
+	const struct api_caller caller = {.host = "localhost",
+		.authorization = http_request_header(task->exchange, "Authorization")};
+	const struct token_grant *grant;
+
+	if (api_guard_admits(task->runner->tokens, &caller, &grant, &(struct api_error){0}))
+		channel_error_suggest(task->user.channel, grant, &task->error);
+}
+
 void task_explain(struct task *task, enum error reason)
 {
 	const struct group_client *client = &task->user.channel->client;
@@ -283,6 +295,8 @@ void task_explain(struct task *task, enum error reason)
 	else if (reason == ERROR_CANCELLED)
 		outcome = group_outcome_of_client(client);
 	channel_error_of(task->user.channel, outcome, &task->error);
+	if (outcome.cause == CAUSE_UNLISTED && task->exchange)
+		suggest_store(task);
 	if (reason != ERROR_CANCELLED || task->phase == TASK_CONNECTING)
 		channel_retire(task->user.channel);
 }

@@ -10,11 +10,13 @@
 #include "cmd/shared/api/api_handle.h"
 #include "cmd/mosaik-gateway/channel.h"
 #include "cmd/mosaik-gateway/monitor.h"
+#include "mesh/access/token_list.h"
 
 struct task;
 
 struct task_runner {
 	struct channel_pool channels;
+	const struct token_list *tokens; /* borrowed */
 	struct lock_peers *lock_peers;
 	struct monitor monitor;
 	msec timeout; /* of a request, apart from its `wait` */

@@ -170,6 +170,17 @@ load gateway
 	[[ $output == *'line 2, word 2: a permission is'* && $output != *000000* ]]
 }
 
+@test "an error suggests only a store that the token may use" {
+	local tenant=abcdefgh000000000000000000000001 owner=abcdefgh000000000000000000000002
+	daemon 'map team.pay'
+	(umask 077 && printf '%s\n' "$tenant read:map/teak.*" "$owner read:map/teak.* write:map/team.*" >tokens)
+	gateway g --token-file tokens
+	get 503 map/teak.pay/len -d '' -H "Authorization: Bearer $owner"
+	[[ $reply == *"did you mean 'map team.pay"* ]]
+	get 503 map/teak.pay/len -d '' -H "Authorization: Bearer $tenant"
+	[[ $reply == *no-replica* && $reply != *team* ]]
+}
+
 @test "pipelined requests on many connections are answered in order" {
 	daemon 'map m'
 	gateway g

@@ -93,9 +93,6 @@ void monitor_log(const struct http_request *request, const struct http_outcome *
 	char text[LINE_SIZE];
 
 	snprintf(text, sizeof text, "%s %s", request->method, request->path);
-	for (char *at = text; *at != '\0'; at++)
-		if (*at < ' ' || *at > '~')
-			*at = '?';
 	notice("%s status=%u bytes=%" PRIu64 " ms=%" PRIu64 "%s", text, status_of(outcome), outcome->bytes, outcome->elapsed,
 		outcome->is_aborted ? " aborted" : "");
 }

@@ -73,7 +73,7 @@ static void print_line(const struct log_place *place, const char *name, struct b
 	struct buffer line = {0};
 
 	entries_json(place, name, data, &line);
-	fwrite(line.data, 1, line.size, stdout);
+	printed_put(stdout, buffer_bytes(&line));
 	buffer_fini(&line);
 }
 

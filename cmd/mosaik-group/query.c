@@ -46,7 +46,7 @@ static void print(bool in_json, const char *name, const struct client_fact *fact
 		if (answer.size > 0 && answer.data[answer.size - 1] != '\n')
 			buffer_append(&line, bytes_of_text("\n"));
 	}
-	fwrite(line.data, 1, line.size, stdout);
+	printed_put(stdout, buffer_bytes(&line));
 	buffer_fini(&line);
 }
 

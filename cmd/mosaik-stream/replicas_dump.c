@@ -59,8 +59,7 @@ static void print_batch(void *self, const struct journal_head *head, struct byte
 			record_frame(dump->framing, record, &(struct record_origin){0}, &dump->framed) != OK)
 			fail(EXIT_DATA, "framing", NULL, "the record at offset %" PRIu64 " contains a NUL byte; use -F u32",
 				dump->next);
-		if (dump->framed.size > 0)
-			(void)fwrite(dump->framed.data, 1, dump->framed.size, stdout);
+		printed_put(stdout, buffer_bytes(&dump->framed));
 	}
 }
 

@@ -14,6 +14,24 @@ sit_down() {
 keys() { printf '%b' "$1" >&8; }
 shows() { eventually grep -q "$1" screen; }
 
+@test "a terminal gets the control characters of data as text, and a pipe gets them unchanged" {
+	command -v script >/dev/null || skip "no script(1)"
+	local data=$'\e]0;title\a\xc2\x9b2J \xc3\xa9' shown='\x1b]0;title\x07\xc2\x9b2J é' command
+	ready mosaik-pqueue serve -q jobs
+	mosaik-pqueue push -w "$(scaled 30)" jobs 1 "$data" "$data"
+	for command in 'min jobs -o value' 'work jobs --attempts 1 -c 1 -- false' 'ls jobs --failed'; do
+		script -qec "mosaik-pqueue $command" /dev/null </dev/null >screen
+		grep -qF "$shown" screen
+		run ! env LC_ALL=C grep -qa $'\e]\\|\x9b' screen
+	done
+	mosaik-pqueue ls jobs --failed | grep -qaF "$data"
+
+	yes "$data" | head -n 20000 >records
+	background mosaik-produce -q hooks <records
+	script -qec 'mosaik-consume -q -c 20000 hooks' /dev/null </dev/null >screen
+	[ "$(grep -cxF "$shown"$'\r' screen)" = 20000 ]
+}
+
 # Stopped as a job, its command too: the shell answers. state_of PID: T while it is stopped.
 state_of() { ps -o stat= -p "$1" | cut -c1; }
 is_stopped() { [ "$(state_of "$(cat child)")" = T ]; }

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "core/base/escape.h"
 #include "core/base/memory.h"
 #include "core/base/queue.h"
 #include "core/base/text.h"
@@ -153,8 +154,7 @@ static void on_reply(struct persistent_command *self, struct bytes line)
 	}
 	if (reply == WORKER_REPLY_OK)
 		return;
-	for (size_t i = 0; i < line.size && i < SHOWN_MAX; i++)
-		shown[i] = (char)(line.data[i] < ' ' ? ' ' : line.data[i]);
+	escape_into(line, ESCAPE_MESSAGE, shown, sizeof shown);
 	self->end.status = reply == WORKER_REPLY_FAILED ? EXIT_NO : EXIT_PROTOCOL;
 	worker_protocol_example(self->protocol, id, expected);
 	if (reply == WORKER_REPLY_FAILED)

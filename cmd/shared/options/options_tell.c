@@ -18,12 +18,13 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/notice.h"
+#include "core/base/escape.h"
 #include "io/os/log_queue.h"
 
 #define HINTS_MAX 4
 #define LINE_SIZE 4096
 #define STAMP_SIZE 32
-#define VISIBLE_SIZE (LINE_SIZE * 4)     /* a control character takes up to four */
+#define VISIBLE_SIZE (LINE_SIZE * ESCAPE_GROWTH)
 
 /* A process is one program with one stderr, so here a global variable describes reality. */
 static struct {
@@ -78,27 +79,6 @@ void options_tell_clear(void)
 	speaker.is_over = false;
 }
 
-/*
- * Writes control characters as \r or \x1b. A message may quote a file, a peer or another program, and none of these is to
- * move the cursor of whoever reads it.
- */
-static void make_visible(const char *text, char out[VISIBLE_SIZE])
-{
-	size_t at = 0;
-
-	for (; *text; text++) {
-		uint8_t byte = (uint8_t)*text;
-
-		if (byte == '\r' || byte == '\n')
-			at += (size_t)snprintf(out + at, VISIBLE_SIZE - at, "\\%c", byte == '\r' ? 'r' : 'n');
-		else if ((byte < 0x20 && byte != '\t') || byte == 0x7F)
-			at += (size_t)snprintf(out + at, VISIBLE_SIZE - at, "\\x%02x", byte);
-		else
-			out[at++] = *text;
-	}
-	out[at] = '\0';
-}
-
 static void write_time(char out[STAMP_SIZE])
 {
 	time_t now = time(NULL);
@@ -132,21 +112,23 @@ static void say(const char *kind, const char *format, va_list arguments)
 	/* Scripts match errors from the start of the line. */
 	if (!is_error)
 		write_time(stamp);
-	make_visible(text, visible);
+	escape_into(bytes_of_text(text), ESCAPE_MESSAGE, visible, sizeof visible);
 	put_line(is_error, "%s%s: %s: %s\n", stamp, speaker_name(), kind, visible);
 }
 
 __attribute__((format(printf, 3, 0)))
 static void tell(const char *slug, const char *const *hints, const char *format, va_list arguments)
 {
-	char kind[64];
+	char kind[64], hint[LINE_SIZE];
 
 	options_tell_clear();
 	snprintf(kind, sizeof kind, "error[%s]", slug);
 	say(kind, format, arguments);
 	if (hints && (speaker.verbose || isatty(STDERR_FILENO)))
-		for (size_t i = 0; i < HINTS_MAX && hints[i]; i++)
-			put_line(true, "  %s\n", hints[i]);
+		for (size_t i = 0; i < HINTS_MAX && hints[i]; i++) {
+			escape_into(bytes_of_text(hints[i]), ESCAPE_MESSAGE, hint, sizeof hint);
+			put_line(true, "  %s\n", hint);
+		}
 }
 
 /*

@@ -15,6 +15,7 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
+#include "core/base/escape.h"
 #include "io/runtime/runtime.h"
 
 #define PAUSE_MAX 1000   /* msec between two calls of on_pause */
@@ -34,12 +35,16 @@ static void await_reader(struct pollfd *reader, int timeout)
 		sigaction(number[i], &before[i], NULL);
 }
 
-bool printed_at_once(struct bytes data)
+/* Returns the data as it is written to `fd`, which may be in `room`. */
+static struct bytes shown_on(int fd, struct bytes data, struct buffer *room)
 {
-	return printed_with_pauses(data, NULL, NULL);
+	if (data.size == 0 || !isatty(fd))
+		return data;
+	escape_append(data, ESCAPE_LINES, room);
+	return buffer_bytes(room);
 }
 
-bool printed_with_pauses(struct bytes data, bool (*on_pause)(void *self), void *self)
+static bool write_with_pauses(struct bytes data, bool (*on_pause)(void *self), void *self)
 {
 	struct pollfd reader = {.fd = STDOUT_FILENO, .events = POLLOUT};
 	struct stat about;
@@ -63,6 +68,32 @@ bool printed_with_pauses(struct bytes data, bool (*on_pause)(void *self), void *
 			return false;
 	}
 	return true;
+}
+
+void printed_put(FILE *file, struct bytes data)
+{
+	struct buffer room = {0};
+	int reason = errno; /* of an earlier write, for printed() */
+
+	data = shown_on(fileno(file), data, &room);
+	errno = reason;
+	if (data.size > 0)
+		fwrite(data.data, 1, data.size, file);
+	buffer_fini(&room);
+}
+
+bool printed_at_once(struct bytes data)
+{
+	return printed_with_pauses(data, NULL, NULL);
+}
+
+bool printed_with_pauses(struct bytes data, bool (*on_pause)(void *self), void *self)
+{
+	struct buffer room = {0};
+	bool is_written = write_with_pauses(shown_on(STDOUT_FILENO, data, &room), on_pause, self);
+
+	buffer_fini(&room);
+	return is_written;
 }
 
 int printed_not(int reason)

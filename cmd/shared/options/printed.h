@@ -5,11 +5,13 @@
 #ifndef CMD_PRINTED_H
 #define CMD_PRINTED_H
 
-#include <stdbool.h>
+#include <stdio.h>
 
 #include "core/base/bytes.h"
 #include "io/os/stdio.h"
 
+/* Writes data with stdio. On a terminal, this function and the direct writes below escape control characters (ESCAPE_LINES). */
+void printed_put(FILE *file, struct bytes data);
 /*
  * Flushes stdout. Returns `status` if everything was written; EXIT_IO after telling the user why not; or, silently,
  * 128 + SIGPIPE if the reader went away. session_leave and printed_end turn that last status into death by SIGPIPE.

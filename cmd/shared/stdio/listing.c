@@ -10,11 +10,13 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/escape.h"
 #include "core/base/memory.h"
 #include "cmd/shared/formats/columns.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/formats/jsontext.h"
 #include "cmd/shared/options/options.h"
+#include "cmd/shared/options/printed.h"
 
 #define NUMBER_SIZE 40
 #define COLUMN_GAP "  "
@@ -164,39 +166,12 @@ static struct buffer *begin_value(struct listing *listing, size_t column)
 	return cell;
 }
 
-/*
- * Characters that would end a cell or a row become a backslash and a letter, other control characters become \xNN,
- * and the backslash itself is doubled. Terminals obey C1 controls (C2 80 .. C2 9F in UTF-8) just like ESC, and some
- * obey single bytes from 0x80 on. So text that is not UTF-8 keeps none of those.
- */
-static void put_escaped(struct buffer *out, struct bytes text)
-{
-	static const char letters[] = {['\0'] = '0', ['\t'] = 't', ['\n'] = 'n', ['\r'] = 'r'};
-	bool is_utf8 = bytes_are_utf8(text), in_c1 = false;
-
-	for (size_t i = 0; i < text.size; i++) {
-		uint8_t byte = text.data[i];
-		char escape[8];
-
-		in_c1 = in_c1 || (byte == 0xC2 && i + 1 < text.size && text.data[i + 1] <= 0x9F);
-		if (byte < sizeof letters && letters[byte]) {
-			snprintf(escape, sizeof escape, "\\%c", letters[byte]);
-		} else if (byte < 0x20 || byte == 0x7F || in_c1 || (byte >= 0x80 && !is_utf8)) {
-			snprintf(escape, sizeof escape, "\\x%02x", byte);
-			in_c1 = in_c1 && byte == 0xC2;
-		} else {
-			snprintf(escape, sizeof escape, byte == '\\' ? "\\\\" : "%c", byte);
-		}
-		put_text(out, escape);
-	}
-}
-
 static void put_value(struct listing *listing, struct buffer *cell, struct bytes text)
 {
 	if (listing->form == LISTING_JSON)
 		jsontext_quote(cell, text);
 	else
-		put_escaped(cell, text);
+		escape_append(text, ESCAPE_FIELD, cell);
 }
 
 void listing_text(struct listing *listing, size_t column, struct bytes text)
@@ -348,7 +323,7 @@ static void print_json_row(struct listing *listing)
 	if (listing->object)
 		json_put_raw(listing->object, NULL, buffer_bytes(&row));
 	else
-		fwrite(row.data, 1, row.size, listing->file);
+		printed_put(listing->file, buffer_bytes(&row));
 	buffer_fini(&row);
 }
 

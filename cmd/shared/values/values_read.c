@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/base64.h"
+#include "core/base/escape.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/values/values_line.h"
 #include "cmd/shared/values/values_members.h"
@@ -17,25 +18,8 @@
 
 void values_quote(struct bytes text, char shown[VALUES_SHOWN_SIZE])
 {
-	static const char special[] = "\t\n\r", letter[] = "tnr";
-	size_t at = 0, i = 0;
-
-	while (i < text.size && at + 8 < VALUES_SHOWN_SIZE) {
-		uint8_t byte = text.data[i];
-		const char *found = byte != '\0' ? strchr(special, byte) : NULL;
-		size_t size = 1;
-
-		while (byte >= 0x80 && i + size < text.size && (text.data[i + size] & 0xC0) == 0x80 && size < 4)
-			size++;
-		if (found)
-			at += (size_t)snprintf(shown + at, VALUES_SHOWN_SIZE - at, "\\%c", letter[found - special]);
-		else if (byte < 0x20 || byte == 0x7F || !bytes_are_utf8(bytes_of(text.data + i, size)))
-			at += (size_t)snprintf(shown + at, VALUES_SHOWN_SIZE - at, "\\x%02x", byte), size = 1;
-		else
-			memcpy(shown + at, text.data + i, size), at += size;
-		i += size;
-	}
-	snprintf(shown + at, VALUES_SHOWN_SIZE - at, "%s", i < text.size ? "..." : "");
+	if (escape_into(text, ESCAPE_MESSAGE, shown, VALUES_SHOWN_SIZE - strlen("...")) < text.size)
+		memcpy(shown + strlen(shown), "...", sizeof "...");
 }
 
 void values_explain(const char *what, enum type type, struct bytes text, char problem[VALUES_PROBLEM_SIZE])

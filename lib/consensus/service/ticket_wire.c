@@ -3,6 +3,7 @@
  */
 #include "consensus/service/ticket_wire.h"
 
+#include "core/base/escape.h"
 #include "core/wire/cbor.h"
 
 #include <string.h>
@@ -81,16 +82,6 @@ struct blob *ticket_wire_refused(const struct client_refusal *refusal)
 	return blob_from_buffer(&out);
 }
 
-/* C0, DEL, or either byte of a C1 character in UTF-8. */
-static bool is_control(struct bytes text, size_t at)
-{
-	size_t lead = text.data[at] == 0xc2 || at == 0 ? at : at - 1;
-
-	if (text.data[at] < 0x20 || text.data[at] == 0x7f)
-		return true;
-	return text.data[lead] == 0xc2 && lead + 1 < text.size && text.data[lead + 1] < 0xa0;
-}
-
 enum error ticket_wire_decode_refused(struct bytes message, struct client_refusal *out)
 {
 	struct bytes text;
@@ -103,9 +94,7 @@ enum error ticket_wire_decode_refused(struct bytes message, struct client_refusa
 	text = cbor_text(&in);
 	if (cbor_end(&in) != OK || text.size == 0 || text.size >= POLICY_WORDS_SIZE)
 		return ERROR_MALFORMED;
-	for (size_t i = 0; i < text.size; i++)
-		out->words[i] = (char)(is_control(text, i) ? '?' : text.data[i]);
-	out->words[text.size] = '\0';
+	escape_into(text, ESCAPE_MESSAGE, out->words, sizeof out->words);
 	out->is_of_client = is_of_client;
 	return OK;
 }

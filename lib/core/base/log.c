@@ -2,25 +2,19 @@
  * log.c - formats one line of text and hands it to the sink.
  *
  * A line is built on the stack and cut at LINE_MAX_SIZE, so one event costs one bounded line, whatever a peer calls
- * itself. Control characters become '?', because a name that contains a line feed could forge an event.
+ * itself. Control characters are escaped, because a name that contains a line feed could forge an event.
  */
 #include "core/base/log.h"
 
 #include "core/base/check.h"
+#include "core/base/escape.h"
 
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #define LINE_MAX_SIZE 1024
-
-static void blank_control_characters(char *line, size_t size)
-{
-	for (size_t i = 0; i < size; i++) {
-		if ((unsigned char)line[i] < 0x20 || line[i] == 0x7F)
-			line[i] = '?';
-	}
-}
 
 bool log_wants(const struct log *log, enum log_level level)
 {
@@ -29,7 +23,7 @@ bool log_wants(const struct log *log, enum log_level level)
 
 void log_event(const struct log *log, enum log_level level, msec now, const char *protocol, const char *format, ...)
 {
-	char line[LINE_MAX_SIZE];
+	char line[LINE_MAX_SIZE], shown[LINE_MAX_SIZE];
 	va_list arguments;
 	size_t size;
 	int n;
@@ -49,6 +43,6 @@ void log_event(const struct log *log, enum log_level level, msec now, const char
 	size += (size_t)n;
 	if (size > sizeof(line) - 1)
 		size = sizeof(line) - 1;
-	blank_control_characters(line, size);
-	log->write(log->context, level, line, size);
+	escape_into(bytes_of(line, size), ESCAPE_MESSAGE, shown, sizeof shown);
+	log->write(log->context, level, shown, strlen(shown));
 }

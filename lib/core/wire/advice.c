@@ -57,21 +57,25 @@ const char *advice_command(char out[ADVICE_SIZE], const char *format, ...)
 const char *advice_command_of(char out[ADVICE_SIZE], const char *format, const char *const *words)
 {
 	struct buffer line = {0}, operands = {0}; /* the latter follow "--" */
+	struct buffer *to = &line;
 	const size_t limit = ADVICE_SIZE - 2 * FORMAT_MAX; /* leaves room for the rest, with placeholders */
 
 	ASSERT(format[0] != '\0' && strlen(format) <= FORMAT_MAX);
 	for (const char *at = format; *at; at++) {
+		if (at[0] == ' ' && at[1] == '-')
+			to = &line;
 		if (*at != '%') {
-			buffer_append(&line, bytes_of(at, 1));
+			buffer_append(to, bytes_of(at, 1));
 			continue;
 		}
 		ASSERT(at[1] == 's' && *words);
 		const char *word = *words++;
 		size_t used = line.size + operands.size;
-		struct buffer *to = word[0] == '-' && is_operand(format, at) ? &operands : &line;
 
-		if (to == &operands) {
+		/* The later operands move too, so that their order stays. */
+		if (to == &line && word[0] == '-' && is_operand(format, at)) {
 			line.size--;
+			to = &operands;
 			buffer_append(to, bytes_of_text(" "));
 		}
 		append_word(to, word, used < limit ? limit - used : 0);

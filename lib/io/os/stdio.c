@@ -22,13 +22,16 @@
 #include <uv.h>
 
 #include "core/base/check.h"
+#include "core/base/escape.h"
 #include "core/base/list.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "io/os/file.h"
 #include "io/os/thread_pool.h"
 
 #define PIPE_SIZE_WANTED (1024 * 1024)   /* for fewer, larger reads and writes; silently refused above the system's limit */
 #define COPY_SIZE (128 * 1024)           /* of one buffer for small pieces */
+#define TERMINAL_WRITE_SIZE 4096
 #define PIECES_AT_ONCE 64
 #define TRICKLE 4096                     /* who writes less at a time has probably written no more yet */
 
@@ -75,6 +78,8 @@ struct output {
 	size_t pending;
 	struct blob *spare;       /* one recycled copy buffer */
 	bool is_pipe;
+	bool is_terminal;
+	size_t shown;             /* bytes that a terminal has taken of the escaped form of the pending data */
 	bool is_file;             /* what it takes has to be synced */
 	bool needs_name;          /* see output_require_name */
 	bool syncs_writes;        /* see output_sync_writes */
@@ -258,6 +263,7 @@ struct output *output_open(uv_loop_t *loop, int fd, stdio_ready *ready, void *se
 	if (fstat(fd, &about) == 0) {
 		output->is_file = S_ISREG(about.st_mode) || S_ISBLK(about.st_mode);
 		output->is_pipe = S_ISFIFO(about.st_mode);
+		output->is_terminal = S_ISCHR(about.st_mode) && isatty(fd);
 	}
 	return output;
 }
@@ -400,6 +406,32 @@ static void note_tail(struct output *output, size_t size)
 	output->tail_end = end;
 }
 
+/* As writev(2), but with control characters escaped. The result counts bytes of `vector`, as the owner of the output does. */
+static ssize_t write_to_terminal(struct output *output, const struct iovec *vector, int count)
+{
+	/* The escaped form is the smaller array, so it never reaches a character that the end of `data` splits. */
+	char data[TERMINAL_WRITE_SIZE + 4], escaped[TERMINAL_WRITE_SIZE];
+	size_t size = 0;
+
+	for (int i = 0; i < count && size < sizeof data; i++) {
+		size_t part = u64_min(vector[i].iov_len, sizeof data - size);
+
+		memcpy(data + size, vector[i].iov_base, part);
+		size += part;
+	}
+	size_t taken = escape_into(bytes_of(data, size), ESCAPE_LINES, escaped, sizeof escaped);
+
+	for (size = strlen(escaped); output->shown < size;) {
+		ssize_t put = write(output->watch.fd, escaped + output->shown, size - output->shown);
+
+		if (put < 0)
+			return put;
+		output->shown += (size_t)put;
+	}
+	output->shown = 0;
+	return (ssize_t)taken;
+}
+
 enum stdio_status output_flush(struct output *output)
 {
 	if (output->lost != 0) {
@@ -416,7 +448,7 @@ enum stdio_status output_flush(struct output *output)
 				break;
 			vector[count++] = (struct iovec){piece->blob->data + piece->at, piece->end - piece->at};
 		}
-		put = writev(output->watch.fd, vector, count);
+		put = output->is_terminal ? write_to_terminal(output, vector, count) : writev(output->watch.fd, vector, count);
 		if (put >= 0 && output->needs_name && is_deleted(output)) {
 			errno = ENOENT;
 			return STDIO_FAILED;

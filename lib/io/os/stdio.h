@@ -41,6 +41,7 @@ bool input_confirm_end(struct input *input);
 
 struct output;
 
+/* On a terminal, control characters are written as escapes (ESCAPE_LINES). All sizes below are those before that. */
 struct output *output_open(struct uv_loop_s *loop, int fd, stdio_ready *ready, void *self);
 /* From now on, a flush fails with ENOENT if the file was deleted. A file that has no name now counts as a temporary one
  * and is exempt, unless it is open only for appending. Call it once. */

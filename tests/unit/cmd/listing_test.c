@@ -214,7 +214,7 @@ static void test_not_utf8(void **state)
 	listing_text(listing, ADDR, bytes_of("a\x9B\xC3\xA9", 4));
 	listing_end_row(listing);
 	end(listing, file, 1);
-	assert_string_equal(printed, "a\\x9b\\xc3\\xa9\n");
+	assert_string_equal(printed, "a\\x9b\xC3\xA9\n");
 	free(printed);
 }
 

@@ -281,7 +281,7 @@ static void texts_are_quoted_for_people(void **state)
 
 	(void)state;
 	values_quote(bytes_of("a\r\n\t\0\x1b\xC3\xA4\xFF\x7f", 10), shown);
-	assert_string_equal(shown, "a\\r\\n\\t\\x00\\x1b\xC3\xA4\\xff\\x7f");
+	assert_string_equal(shown, "a\\r\\n\\t\\0\\x1b\xC3\xA4\\xff\\x7f");
 	memset(long_text, 'x', sizeof long_text);
 	values_quote(bytes_of(long_text, sizeof long_text), shown);
 	assert_string_equal(shown + strlen(shown) - 4, "x...");

@@ -72,8 +72,8 @@ static void one_event_is_one_line(void **state)
 	char long_text[5000];
 
 	(void)state;
-	log_event(&log, LOG_INFO, 1, "p", "name=%s", "a\nb\x1B[2J\x7F\xC3\xA9");
-	assert_string_equal(sink.line, "0.001 n p: name=a?b?[2J?\xC3\xA9");
+	log_event(&log, LOG_INFO, 1, "p", "name=%s", "a\nb\x1B[2J\x7F\xC2\x9B\xC3\xA9");
+	assert_string_equal(sink.line, "0.001 n p: name=a\\nb\\x1b[2J\\x7f\\xc2\\x9b\xC3\xA9");
 	memset(long_text, 'x', sizeof(long_text) - 1);
 	long_text[sizeof(long_text) - 1] = '\0';
 	log_event(&log, LOG_INFO, 1, "p", "%s", long_text);

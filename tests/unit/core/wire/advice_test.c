@@ -31,6 +31,9 @@ static void an_operand_is_never_read_as_an_option(void **state)
 	(void)state;
 	assert_string_equal(ADVICE("mosaik map destroy %s --force", "-x"), "'mosaik map destroy --force -- -x'");
 	assert_string_equal(ADVICE("mosaik map edit %s --on %s", "a", "-x"), "'mosaik map edit a --on -x'");
+	assert_string_equal(ADVICE("mosaik pqueue del %s KEY", "-x"), "'mosaik pqueue del -- -x KEY'");
+	assert_string_equal(ADVICE("retry %s %s --now --id %s", "-s", "g", "1"), "'retry --now --id 1 -- -s g'");
+	assert_string_equal(ADVICE("retry %s %s --now", "s", "-g"), "'retry s --now -- -g'");
 }
 
 static void a_command_is_never_cut_off(void **state)

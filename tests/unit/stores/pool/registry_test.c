@@ -134,6 +134,19 @@ static void a_census_marks_the_names_that_it_omits(void **unused)
 	assert_string_equal(names + strlen(names) - strlen("host, ..."), "host, ...");
 }
 
+static void the_stored_form_of_a_released_host_stays_readable(void **unused)
+{
+	static const char stored[] = "85078b63736574676d656d6265727363737472000000000000016000008187582001000000000000"
+				     "00000000000000000000000000000000000000000000000000616100000000a10101";
+	struct pool_record record;
+	uint8_t bytes[sizeof stored / 2];
+
+	(void)unused;
+	assert_true(bytes_get_hex(bytes_of_text(stored), bytes));
+	assert_int_equal(pool_record_decode(bytes_of(bytes, sizeof bytes), &record), OK);
+	assert_true(record.hosts == 1 && record.host[0].state == POOL_HOST_LISTED && record.host[0].is_released);
+}
+
 static void look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out)
 {
 	(void)spec;
@@ -242,6 +255,7 @@ int main(void)
 		cmocka_unit_test(a_write_fails_if_the_registry_has_changed_since_it_was_planned),
 		cmocka_unit_test(a_snapshot_restores_records_and_tombstones),
 		cmocka_unit_test(a_census_marks_the_names_that_it_omits),
+		cmocka_unit_test(the_stored_form_of_a_released_host_stays_readable),
 		cmocka_unit_test(a_full_target_is_exchanged_for_another),
 		cmocka_unit_test(a_tombstone_covers_only_the_archives_of_its_store),
 		cmocka_unit_test(the_name_of_an_archive_identifies_its_group),

@@ -36,20 +36,20 @@ spool() {
 	run -64 mosaik-consume --where '>=1' s
 }
 
-@test "a mistaken filter is refused with its correction, and its group finishes nothing" {
+@test "a mistaken filter is refused, and its group finishes nothing" {
 	local condition
 	replica
-	for condition in 'level==info' '.level=info' 'level = info' 'level="info"'; do
+	for condition in 'level==info' '.level=info' 'level = info' "level='info'"; do
 		run -64 member --where "$condition" s
-		[[ $output == *"write 'level=info'"* ]]
+		[[ $output == *'if that text is meant, write'* ]]
 	done
 	run -64 member --where 'n~[[:digit:]]' s
-	[[ $output == *"write 'n~[0-9]'"* ]]
+	[[ $output == *'a range such as [0-9]'* ]]
 	run -64 member --where level=info --where level=error s
 	[[ $output == *"'level' has two values"* ]]
 	run -64 member --prefix ERROR --where n=1 s
 	[[ $output == *"none starts with the prefix 'ERROR'"* ]]
-	[ "$(member --from begin --prefix '{' --where level=info -c 1 s | numbers)" = 10 ]
+	[ "$(member --from begin --prefix '{' --where 'level="info"' -c 1 s | numbers)" = 10 ]
 }
 
 @test "a condition selects by the elements of an array, and an object counts as missing" {
@@ -62,17 +62,18 @@ spool() {
 	grep "no record of stream 's' has had the field 'by'" err
 }
 
-@test "a reversed operator is refused, and a pattern selects such a value" {
+@test "a reversed operator is refused, and quotes select such a value" {
 	local value
 	replica
 	# shellcheck disable=SC2088  # a literal tilde
 	for value in '>500' '<5' '~/api'; do
 		mosaik-produce --replicated s -m "{\"n\":0,\"v\":\"$value\"}"
 		run -64 mosaik-consume --where "v=$value" s
-		selects 0 --where "v~$value"
+		[[ $output == *"write 'v=\"$value\"'"* ]]
+		selects 0 --where "v=\"$value\""
 	done
 	run -64 mosaik-consume --where 'n<>2' s
-	[[ $output == *'write !='* ]]
+	[[ $output == *'more than one operator (= != '* ]]
 	for condition in 'n>5k' 'n>1,000' 'n>5 ' 'n>' 'n=' 'n<null'; do
 		run -64 mosaik-consume --as g --where "$condition" s
 		run -64 mosaik-stream create-group s g --where "$condition"

@@ -11,16 +11,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct bytes record = bytes_of(data, size), text = text_take(&record, "\n");
 	struct field_survey survey = {0};
 	struct criteria *criteria = NULL;
-	struct buffer encoded = {0};
+	struct buffer encoded = {0}, room = {0};
 	char mistake[CRITERION_MISTAKE_SIZE];
 	struct criterion parsed;
 
-	if (criterion_parse(text, &parsed) == NULL && criteria_encode(&parsed, 1, &encoded) == OK) {
+	if (criterion_parse(text, &room, &parsed, mistake) && criteria_encode(&parsed, 1, &encoded) == OK) {
 		enum error error = criteria_new(buffer_bytes(&encoded), &criteria);
-		size_t operator_size = text.size - parsed.path.size - parsed.value.size;
 
-		ASSERT(error == OK && (operator_size == 1 || operator_size == 2));
-		(void)criterion_accept(&parsed, 1, mistake);
+		ASSERT(error == OK && criterion_check_together(&parsed, 1, mistake));
 		field_survey_add(&survey, criteria, record);
 		bool is_match = criteria_match(criteria, record);
 
@@ -28,5 +26,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	criteria_free(criteria);
 	buffer_fini(&encoded);
+	buffer_fini(&room);
 	return 0;
 }

@@ -47,6 +47,7 @@ struct condition_list {
 static bool read_conditions(const struct api_value member[API_MEMBERS], struct condition_list *list, struct api_error *error)
 {
 	struct bytes rest = member[API_WHERE].json, element;
+	char mistake[CRITERION_MISTAKE_SIZE];
 
 	if (member[API_WHERE].number + (member[API_PREFIX].name != NULL) > CRITERIA_MAX)
 		return api_fail(error, 400, "usage", "'prefix' and 'where' can have at most %d conditions", CRITERIA_MAX);
@@ -56,17 +57,18 @@ static bool read_conditions(const struct api_value member[API_MEMBERS], struct c
 		list->criterion[list->count++] = (struct criterion){CRITERION_PREFIX, .value = buffer_bytes(&list->text[0])};
 	}
 	for (size_t n = 0; member[API_WHERE].name && document_element(&rest, &element); n++, list->count++) {
-		struct buffer *text = &list->text[list->count];
-		const char *flaw = "is not a string";
+		struct buffer text = {0};
+		bool is_string = document_text(element, &text);
+		bool is_valid = is_string &&
+			criterion_parse(buffer_bytes(&text), &list->text[list->count], &list->criterion[list->count], mistake);
 
-		if (document_text(element, text))
-			flaw = criterion_parse(buffer_bytes(text), &list->criterion[list->count]);
-		if (flaw)
-			return api_fail(error, 400, "usage", "element %zu of 'where' %s", n, flaw);
+		buffer_fini(&text);
+		if (!is_valid)
+			return api_fail(error, 400, "usage", "element %zu of 'where': %s", n,
+				is_string ? mistake : "it is not a string");
 	}
-	char mistake[CRITERION_MISTAKE_SIZE];
-
-	return criterion_accept(list->criterion, list->count, mistake) || api_fail(error, 400, "usage", "'where': %s", mistake);
+	return criterion_check_together(list->criterion, list->count, mistake) ||
+		api_fail(error, 400, "usage", "'where': %s", mistake);
 }
 
 static bool read_criteria(const struct api_value member[API_MEMBERS], struct criteria **out, struct api_error *error)

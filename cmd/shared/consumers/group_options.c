@@ -5,19 +5,10 @@
 
 #include "streams/records/criterion_text.h"
 
-static struct criterion where_of(const char *text)
-{
-	struct criterion criterion;
-	const char *flaw = criterion_parse(bytes_of_text(text), &criterion);
-
-	if (flaw)
-		usage_error("--where: '%s' %s", text, flaw);
-	return criterion;
-}
-
 void group_options_criteria(const char *prefix, const struct texts *where, struct buffer *out)
 {
 	struct criterion criterion[CRITERIA_MAX];
+	struct buffer room[CRITERIA_MAX] = {{0}};
 	char mistake[CRITERION_MISTAKE_SIZE];
 	size_t count = 0;
 
@@ -26,11 +17,14 @@ void group_options_criteria(const char *prefix, const struct texts *where, struc
 	if (prefix)
 		criterion[count++] = (struct criterion){.kind = CRITERION_PREFIX, .value = bytes_of_text(prefix)};
 	for (size_t i = 0; i < where->count; i++)
-		criterion[count++] = where_of(where->text[i]);
-	if (!criterion_accept(criterion, count, mistake))
+		if (!criterion_parse(bytes_of_text(where->text[i]), &room[i], &criterion[count++], mistake))
+			usage_error("--where: %s", mistake);
+	if (!criterion_check_together(criterion, count, mistake))
 		usage_error("--where: %s", mistake);
 	if (count > 0 && criteria_encode(criterion, count, out) != OK)
 		usage_error("--prefix and --where: the conditions are longer than %d bytes", CRITERIA_SIZE_MAX);
+	for (size_t i = 0; i < where->count; i++)
+		buffer_fini(&room[i]);
 }
 
 struct group_mode group_options_order(bool is_total, const char *field)

@@ -6,10 +6,12 @@
 
 #include "core/base/minmax.h"
 #include "core/base/text.h"
+#include "core/wire/json_scan.h"
 #include "streams/records/decimal.h"
 #include "streams/records/wildcard.h"
 
-#define SHOWN_MAX 128 /* bytes of a condition in a message */
+#define OPERATOR_BYTES "=<>~"
+#define SHOWN_MAX 160 /* bytes of a condition in a message */
 #define SHOWN(text) (int)u64_min((text).size, SHOWN_MAX), (const char *)(text).data
 
 /* An operator comes before those that are a part of it. */
@@ -26,28 +28,7 @@ static const struct {
 	{"~", CRITERION_WILDCARD},
 };
 
-const char *criterion_parse(struct bytes text, struct criterion *out)
-{
-	struct bytes value = text;
-
-	text_take(&value, text_has(text, '=') ? "=" : "<>~");
-	struct bytes head = bytes_of(text.data, text.size - value.size);
-
-	for (size_t i = 0; i < sizeof operators / sizeof *operators; i++) {
-		if (!text_ends_with(head, operators[i].text))
-			continue;
-		head.size -= bytes_of_text(operators[i].text).size;
-		*out = (struct criterion){operators[i].kind, head, value};
-		if (out->kind == CRITERION_WILDCARD && value.size > WILDCARD_SIZE_MAX)
-			return "has a pattern of more than 256 bytes";
-		if (out->kind == CRITERION_LESS && text_starts_with(value, ">"))
-			return "has <>, which is not an operator; write != for 'not equal'";
-		return head.size > 0 ? NULL : "has no field before its operator";
-	}
-	return "is not FIELD=VALUE, and has none of the operators != < <= > >= ~";
-}
-
-/* ---- quotes ---- */
+/* ---- bare text ---- */
 
 static bool skip_digits(struct bytes *rest, const char *separator, size_t digits)
 {
@@ -66,185 +47,180 @@ static bool is_iso_date(struct bytes text)
 	return text_trim(text, TEXT_DIGITS ":.+-Z").size == 0;
 }
 
-/* Such a value is more often an unset variable or a mistyped number, and would then match nothing. */
-static bool needs_quotes(enum criterion_kind kind, struct bytes value)
+static bool is_bound(enum criterion_kind kind)
 {
+	return kind >= CRITERION_LESS && kind <= CRITERION_AT_LEAST;
+}
+
+/* The functions below return why a text needs quotes, or NULL. */
+static const char *flaw_of_field(struct bytes field)
+{
+	bool is_name = text_trim(field, TEXT_SPACE "'").size == field.size && !text_starts_with(field, ".") &&
+		!text_starts_with(field, "$.") && !text_ends_with(field, "!");
+
+	return is_name ? NULL : "has more than a name such as a.b before its operator (= != < <= > >= ~)";
+}
+
+static const char *flaw_of_value(enum criterion_kind kind, struct bytes value)
+{
+	struct bytes start = value, later = value;
 	struct decimal number;
 
-	return value.size == 0 ||
-		(kind >= CRITERION_LESS && kind <= CRITERION_AT_LEAST && !decimal_parse(value, &number) && !is_iso_date(value));
+	if (value.size == 0)
+		return "has no value";
+	if (text_span(&start, "\"'").size > 0)
+		return "has a quote that does not enclose its value as a JSON string";
+	if (text_trim(value, TEXT_SPACE).size < value.size)
+		return "has spaces around its value";
+	text_take(&later, " ,;&|");
+	size_t later_size = later.size;
+
+	if (text_span(&start, OPERATOR_BYTES).size > 0 || text_take(&later, OPERATOR_BYTES).size < later_size)
+		return "has more than one operator (= != < <= > >= ~)";
+	if (is_bound(kind) && !decimal_parse(value, &number) && !is_iso_date(value))
+		return "has neither a number such as 5000 nor a date such as 2026-01-31";
+	return NULL;
 }
 
-static bool is_quoted(struct bytes text)
+/* ---- quotes ---- */
+
+/* Removes a JSON string from the front of *rest, and appends its content. If there is none, it changes nothing. */
+static bool take_string(struct bytes *rest, struct buffer *out)
 {
-	return text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') && text.data[text.size - 1] == text.data[0];
-}
-
-static struct bytes unquoted(struct bytes text)
-{
-	return bytes_of(text.data + 1, text.size - 2);
-}
-
-static bool has_needed_quotes(const struct criterion *criterion)
-{
-	struct bytes value = criterion->value;
-
-	return is_quoted(value) && value.data[0] == '"' && !text_has(unquoted(value), '"') &&
-		needs_quotes(criterion->kind, unquoted(value));
-}
-
-/* ---- mistakes ---- */
-
-static void put_condition(const struct criterion *criterion, struct buffer *out)
-{
-	buffer_append(out, criterion->path);
-	for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
-		if (operators[i].kind == criterion->kind)
-			buffer_append(out, bytes_of_text(operators[i].text));
-	buffer_append(out, criterion->value);
-}
-
-/* Turns =>, =< and =~ around. Without an operand, the second character cannot be meant as an operator. */
-static bool reverse_operator(struct criterion *criterion)
-{
-	if (criterion->kind != CRITERION_FIELD || criterion->value.size < 2)
+	if (!text_starts_with(*rest, "\""))
 		return false;
-	if (text_skip(&criterion->value, ">"))
-		criterion->kind = CRITERION_AT_LEAST;
-	else if (text_skip(&criterion->value, "<"))
-		criterion->kind = CRITERION_AT_MOST;
-	else if (text_skip(&criterion->value, "~"))
-		criterion->kind = CRITERION_WILDCARD;
-	return criterion->kind != CRITERION_FIELD;
-}
+	struct json_scan scan = {rest->data + 1, rest->data + rest->size};
+	size_t before = out->size;
 
-/* Removes one mistake, and returns what it was; NULL: none is left. */
-static const char *correct_one(struct criterion *criterion)
-{
-	struct bytes path = criterion->path, value = criterion->value;
-
-	criterion->path = text_trim(path, TEXT_SPACE);
-	if (criterion->path.size < path.size)
-		return "spaces around the field";
-	if (is_quoted(path)) {
-		criterion->path = unquoted(path);
-		return "quotes around the field";
+	if (json_string(&scan, out) != NULL) {
+		out->size = before;
+		return false;
 	}
-	if (text_skip(&criterion->path, ".") || text_skip(&criterion->path, "$."))
-		return "a dot before the field";
-	if (text_skip(&criterion->value, "="))
-		return "a second =";
-	if (reverse_operator(criterion))
-		return "a reversed operator";
-	criterion->value = text_trim(value, TEXT_SPACE);
-	if (criterion->value.size < value.size)
-		return "spaces around the value";
-	if (!is_quoted(value) || has_needed_quotes(criterion))
-		return NULL;
-	criterion->value = unquoted(value);
-	return "quotes around the value";
+	*rest = bytes_of(scan.at, (size_t)(scan.end - scan.at));
+	return true;
 }
 
-/* Appends the pattern with ranges in place of named classes. Returns whether it had one. */
-static bool expand_classes(struct bytes pattern, struct buffer *out)
+/* The single quote is escaped too, so that the advice can be pasted into a shell. */
+static void put_string(struct bytes text, struct buffer *out)
 {
-	static const char *const classes[][2] = {{"[:digit:]", "0-9"}, {"[:lower:]", "a-z"}, {"[:upper:]", "A-Z"},
-		{"[:alpha:]", "a-zA-Z"}, {"[:alnum:]", "a-zA-Z0-9"}, {"[:xdigit:]", "0-9a-fA-F"}, {"[:blank:]", " \t"},
-		{"[:space:]", " \t"}, {"[:print:]", " -~"}, {"[:graph:]", "\\!-~"}, {"[:cntrl:]", "! -~"},
-		{"[:punct:]", "\\!-/:-@[-`{-~"}};
-	const size_t count = sizeof classes / sizeof *classes;
-	bool has_class = false;
+	buffer_append(out, bytes_of_text("\""));
+	for (size_t i = 0; i < text.size; i++) {
+		uint8_t byte = text.data[i];
+		char escaped[sizeof "\\u0000"];
 
-	while (pattern.size > 0) {
-		size_t i = 0, size = pattern.data[0] == '\\' && pattern.size > 1 ? 2 : 1;
-
-		while (i < count && !text_skip(&pattern, classes[i][0]))
-			i++;
-		has_class |= i < count;
-		buffer_append(out, i < count ? bytes_of_text(classes[i][1]) : bytes_of(pattern.data, size));
-		if (i == count)
-			pattern = bytes_of(pattern.data + size, pattern.size - size);
+		if (byte < ' ' || byte == '\'')
+			snprintf(escaped, sizeof escaped, "\\u%04x", byte);
+		else
+			snprintf(escaped, sizeof escaped, "%s%c", byte == '"' || byte == '\\' ? "\\" : "", byte);
+		buffer_append(out, bytes_of_text(escaped));
 	}
-	return has_class;
+	buffer_append(out, bytes_of_text("\""));
 }
 
-/* Whether the value continues with a separator and another operator, as in a=1,b=2 or a=1 and b=2. */
-static bool has_second_condition(struct bytes value)
+/* bare: the part of the text that needs quotes, or NULL. Returns false. */
+static bool refuse(struct bytes text, const char *flaw, const struct bytes *bare, char out[CRITERION_MISTAKE_SIZE])
 {
-	text_take(&value, " ,;&|");
-	return text_has(value, '=') || text_has(value, '<') || text_has(value, '>') || text_has(value, '~');
-}
+	struct buffer quoted = {0};
 
-/* Returns the mistake of a value that needs quotes. Appends the condition with them, if the value has none inside. */
-static const char *add_quotes(const struct criterion *criterion, struct buffer *out)
-{
-	if (!text_has(criterion->value, '"')) {
-		put_condition(&(struct criterion){criterion->kind, criterion->path, bytes_of_text("\"")}, out);
-		buffer_append(out, criterion->value);
-		buffer_append(out, bytes_of_text("\""));
+	if (bare) {
+		size_t start = (size_t)(bare->data - text.data), end = start + bare->size;
+
+		buffer_append(&quoted, bytes_of(text.data, start));
+		put_string(*bare, &quoted);
+		buffer_append(&quoted, bytes_of(text.data + end, text.size - end));
 	}
-	return criterion->value.size == 0 ? "no value; if the empty string is meant, it needs double quotes"
-					  : "neither a number such as 5000 nor a date such as 2026-01-31; "
-					    "if a string is meant, it needs double quotes";
+	if (bare && quoted.size <= SHOWN_MAX)
+		snprintf(out, CRITERION_MISTAKE_SIZE, "'%.*s' %s; if that text is meant, write '%.*s'", SHOWN(text), flaw,
+			SHOWN(quoted));
+	else
+		snprintf(out, CRITERION_MISTAKE_SIZE, "'%.*s' %s%s", SHOWN(text), flaw,
+			bare ? "; if that text is meant, write it as a JSON string" : "");
+	buffer_fini(&quoted);
+	return false;
 }
 
-/* Returns the first mistake, or NULL. Appends the corrected condition, if there is one. */
-static const char *correct(struct criterion criterion, struct buffer *out)
+/*
+ * An encoded bound that spells a number is compared as one. This turns the bound at the end of *room into an adjacent string
+ * that selects the same UTF-8 texts by their bytes: >"5" into >="5\0", and >="5" into >="4\xff". Returns the new operator.
+ */
+static enum criterion_kind force_byte_order(enum criterion_kind kind, struct buffer *room)
 {
-	const char *cause = correct_one(&criterion);
-
-	while (correct_one(&criterion) != NULL)
-		continue;
-	bool is_literal = has_needed_quotes(&criterion);
-
-	if (criterion.path.size == 0)
-		return "no field before its operator";
-	if (text_ends_with(criterion.path, "!"))
-		return "a negated operator, and only != exists";
-	if (text_has(criterion.path, '<') || text_has(criterion.path, '>') ||
-		(criterion.kind != CRITERION_WILDCARD && !is_literal && has_second_condition(criterion.value)))
-		return "two operators; give each condition separately, or match such a value with ~ and a ? for each =";
-	if (text_has(criterion.path, '~')) {
-		put_condition(&criterion, out);
-		for (size_t i = 0; i < out->size; i++)
-			out->data[i] = out->data[i] == '=' ? '?' : out->data[i];
-		return "an = in its pattern, where it would be split";
+	if (kind == CRITERION_GREATER || kind == CRITERION_AT_MOST) {
+		*buffer_extend(room, 1) = '\0';
+		return kind == CRITERION_GREATER ? CRITERION_AT_LEAST : CRITERION_LESS;
 	}
-	if (!is_literal && needs_quotes(criterion.kind, criterion.value))
-		return add_quotes(&criterion, out);
-	put_condition(&(struct criterion){.kind = criterion.kind, .path = criterion.path}, out);
-	if (criterion.kind != CRITERION_WILDCARD)
-		buffer_append(out, criterion.value);
-	else if (expand_classes(criterion.value, out) && cause == NULL)
-		cause = "a named class";
-	return cause;
+	room->data[room->size - 1]--;
+	*buffer_extend(room, 1) = UINT8_MAX;
+	return kind;
 }
 
-static bool find_foreign_syntax(const struct criterion *criterion, char out[CRITERION_MISTAKE_SIZE])
-{
-	struct buffer given = {0}, corrected = {0};
-	const char *cause = correct(*criterion, &corrected);
+/* ---- conditions ---- */
 
-	put_condition(criterion, &given);
-	if (cause != NULL && corrected.size > 0)
-		snprintf(out, CRITERION_MISTAKE_SIZE, "'%.*s' has %s; write '%.*s'", SHOWN(given), cause, SHOWN(corrected));
-	else if (cause != NULL)
-		snprintf(out, CRITERION_MISTAKE_SIZE, "'%.*s' has %s", SHOWN(given), cause);
-	buffer_fini(&given);
-	buffer_fini(&corrected);
-	return cause != NULL;
+static struct bytes take_bare_field(struct bytes *rest)
+{
+	struct bytes after = *rest, field = text_take(&after, OPERATOR_BYTES);
+
+	if (field.size < rest->size && rest->data[field.size] == '=' && text_ends_with(field, "!"))
+		field.size--;
+	if (field.size > 0)
+		*rest = bytes_of(rest->data + field.size, rest->size - field.size);
+	return field;
 }
 
-bool criterion_accept(struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE])
+static bool take_operator(struct bytes *rest, enum criterion_kind *out)
 {
-	for (size_t i = 0; i < count; i++) {
-		if (criterion[i].kind == CRITERION_PREFIX)
-			continue;
-		if (find_foreign_syntax(&criterion[i], out))
-			return false;
-		if (has_needed_quotes(&criterion[i]))
-			criterion[i].value = unquoted(criterion[i].value);
+	for (size_t i = 0; i < sizeof operators / sizeof *operators; i++) {
+		if (text_skip(rest, operators[i].text)) {
+			*out = operators[i].kind;
+			return true;
+		}
 	}
+	return false;
+}
+
+static bool has_named_class(struct bytes pattern)
+{
+	return memmem(pattern.data, pattern.size, "[[:", 3) || memmem(pattern.data, pattern.size, ":]]", 3);
+}
+
+bool criterion_parse(struct bytes text, struct buffer *room, struct criterion *out, char mistake[CRITERION_MISTAKE_SIZE])
+{
+	struct bytes rest = text, field = {0};
+	enum criterion_kind kind;
+	struct decimal number;
+	const char *flaw;
+
+	buffer_clear(room);
+	if (!take_string(&rest, room)) {
+		field = take_bare_field(&rest);
+		buffer_append(room, field);
+	}
+	size_t path_size = room->size;
+
+	if (!take_operator(&rest, &kind) || path_size == 0)
+		return refuse(text, "is not FIELD=VALUE, nor a field with one of the operators != < <= > >= ~", NULL, mistake);
+	if ((flaw = flaw_of_field(field)) != NULL)
+		return refuse(text, flaw, &field, mistake);
+	struct bytes value = rest;
+
+	if (!take_string(&rest, room) || rest.size > 0) {
+		if ((flaw = flaw_of_value(kind, value)) != NULL)
+			return refuse(text, flaw, &value, mistake);
+		if (kind == CRITERION_WILDCARD && has_named_class(value))
+			return refuse(text, "has a named class, which patterns lack; use a range such as [0-9]", NULL, mistake);
+		buffer_append(room, value);
+	} else if (is_bound(kind) && decimal_parse(bytes_of(room->data + path_size, room->size - path_size), &number)) {
+		kind = force_byte_order(kind, room);
+	}
+	if (kind == CRITERION_WILDCARD && room->size - path_size > WILDCARD_SIZE_MAX)
+		return refuse(text, "has a pattern of more than 256 bytes", NULL, mistake);
+	*out = (struct criterion){kind, bytes_of(room->data, path_size),
+		bytes_of(room->data + path_size, room->size - path_size)};
+	return true;
+}
+
+bool criterion_check_together(const struct criterion *criterion, size_t count, char out[CRITERION_MISTAKE_SIZE])
+{
 	const struct criterion *conflict = criteria_find_conflict(criterion, count);
 
 	if (conflict == NULL)

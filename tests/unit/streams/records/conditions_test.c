@@ -23,16 +23,37 @@
 #define TEXT_MAX 256
 #define FIELDS 3
 
-/* conditions: separated by semicolons. */
+static char mistake[CRITERION_MISTAKE_SIZE];
+static struct buffer rooms[CRITERIA_MAX];
+
+/* conditions: separated by semicolons. Returns their number, or 0 if one is refused. */
+static size_t parse_all(const char *conditions, struct criterion criterion[CRITERIA_MAX])
+{
+	size_t count = 0;
+
+	for (struct bytes rest = bytes_of_text(conditions); rest.size > 0; count++)
+		if (!criterion_parse(text_take(&rest, ";"), &rooms[count], &criterion[count], mistake))
+			return 0;
+	return count;
+}
+
+static int free_rooms(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < CRITERIA_MAX; i++)
+		buffer_fini(&rooms[i]);
+	return 0;
+}
+
 static struct criteria *filter_of(const char *conditions)
 {
 	struct criterion criterion[CRITERIA_MAX];
 	struct criteria *criteria = NULL;
 	struct buffer encoded = {0};
-	size_t count = 0;
+	size_t count = parse_all(conditions, criterion);
 
-	for (struct bytes rest = bytes_of_text(conditions); rest.size > 0; count++)
-		assert_null(criterion_parse(text_take(&rest, ";"), &criterion[count]));
+	if (count == 0)
+		fail_msg("%s", mistake);
 	assert_int_equal(criteria_encode(criterion, count, &encoded), OK);
 	assert_int_equal(criteria_new(buffer_bytes(&encoded), &criteria), OK);
 	assert_true(bytes_equal(criteria_bytes(criteria), buffer_bytes(&encoded)));
@@ -49,93 +70,132 @@ static void expect(const char *conditions, const char *record, bool is_selected)
 	criteria_free(criteria);
 }
 
-static void a_condition_splits_at_its_first_equals_sign(void **state)
+static void a_condition_splits_at_its_first_operator(void **state)
 {
 	static const struct {
 		const char *text, *path, *value;
 		enum criterion_kind kind;
-	} rows[] = {{"a=b=c", "a", "b=c", CRITERION_FIELD}, {"a~b=c", "a~b", "c", CRITERION_FIELD},
-		{"a<b=>", "a<b", ">", CRITERION_FIELD}, {"a~=b", "a~", "b", CRITERION_FIELD},
-		{"a= b", "a", " b", CRITERION_FIELD}, {"a!=", "a", "", CRITERION_NOT_EQUAL},
-		{"a<=1", "a", "1", CRITERION_AT_MOST}, {"a>=1", "a", "1", CRITERION_AT_LEAST},
-		{"a<b>c", "a", "b>c", CRITERION_LESS}, {"a b>~", "a b", "~", CRITERION_GREATER},
-		{"a.b~*<", "a.b", "*<", CRITERION_WILDCARD}, {"a==b", "a", "=b", CRITERION_FIELD},
-		{".a=b", ".a", "b", CRITERION_FIELD}, {"a = b", "a ", " b", CRITERION_FIELD},
-		{"a> 1", "a", " 1", CRITERION_GREATER}, {"a=>1", "a", ">1", CRITERION_FIELD},
-		{"a=<1", "a", "<1", CRITERION_FIELD}, {"a=~b", "a", "~b", CRITERION_FIELD},
-		{"a~>1", "a", ">1", CRITERION_WILDCARD}, {"a~~b", "a", "~b", CRITERION_WILDCARD},
-		{"a!=<b>", "a", "<b>", CRITERION_NOT_EQUAL}, {"a<>b=c", "a<>b", "c", CRITERION_FIELD}};
-	static const char *const invalid[] = {"", "a", "a!", "=a", "!=a", "<=", ">1", "~a", "a<>1"};
+	} rows[] = {{"a=b=c", "a", "b=c", CRITERION_FIELD}, {"a~b=c", "a", "b=c", CRITERION_WILDCARD},
+		{"a!=\"\"", "a", "", CRITERION_NOT_EQUAL}, {"a<=1", "a", "1", CRITERION_AT_MOST},
+		{"a>=1", "a", "1", CRITERION_AT_LEAST}, {"a<\"b>c\"", "a", "b>c", CRITERION_LESS},
+		{"a b>\"~\"", "a b", "~", CRITERION_GREATER}, {"a.b~*<", "a.b", "*<", CRITERION_WILDCARD},
+		{"a=\"\\u00e9\\\\\\\"\"", "a", "é\\\"", CRITERION_FIELD},
+		{"\".a=\"!=b\\n", ".a=", "b\\n", CRITERION_NOT_EQUAL}, {"a~\"[[:a:]]\"", "a", "[[:a:]]", CRITERION_WILDCARD}};
 	char large[WILDCARD_SIZE_MAX + 3] = "a~";
 	struct criterion parsed;
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(rows); i++) {
-		assert_null(criterion_parse(bytes_of_text(rows[i].text), &parsed));
+		assert_true(criterion_parse(bytes_of_text(rows[i].text), rooms, &parsed, mistake));
 		assert_int_equal(parsed.kind, rows[i].kind);
 		assert_true(text_is(parsed.path, rows[i].path) && text_is(parsed.value, rows[i].value));
 	}
-	for (size_t i = 0; i < COUNT(invalid); i++)
-		assert_non_null(criterion_parse(bytes_of_text(invalid[i]), &parsed));
-	assert_null(criterion_parse(bytes_of(large, sizeof large - 1), &parsed));
-	assert_non_null(criterion_parse(bytes_of(large, sizeof large), &parsed));
+	assert_false(criterion_parse(bytes_of(NULL, 0), rooms, &parsed, mistake));
+	assert_true(criterion_parse(bytes_of(large, sizeof large - 1), rooms, &parsed, mistake));
+	assert_false(criterion_parse(bytes_of(large, sizeof large), rooms, &parsed, mistake));
 }
 
-/* Returns "" for a filter without a mistake. */
-static const char *mistake_of(const char *conditions)
+static bool is_accepted(const char *conditions)
 {
-	static char mistake[CRITERION_MISTAKE_SIZE];
 	struct criterion criterion[CRITERIA_MAX];
-	size_t count = 0;
+	size_t count = parse_all(conditions, criterion);
 
-	for (struct bytes rest = bytes_of_text(conditions); rest.size > 0; count++)
-		assert_null(criterion_parse(text_take(&rest, ";"), &criterion[count]));
-	return criterion_accept(criterion, count, mistake) ? "" : mistake;
+	return count > 0 && criterion_check_together(criterion, count, mistake);
 }
 
-static void a_mistake_is_reported_with_a_correction_that_has_none(void **state)
+static void bare_text_that_could_be_a_mistake_is_refused(void **state)
 {
-	static const char *const corrections[][2] = {{"a==b", "a=b"}, {"a!==b", "a!=b"}, {".a=b", "a=b"}, {"$.a.b=c", "a.b=c"},
-		{"a = b", "a=b"}, {"a= b", "a=b"}, {"a> 1", "a>1"}, {"a=>1", "a>=1"}, {"a=<1", "a<=1"}, {"a=~b*", "a~b*"},
-		{"a=\"b\"", "a=b"}, {" .a == 'b c'", "a=b c"}, {"a~*b=c=*", "a~*b?c?*"},
-		{"a~x[[:digit:][:upper:]]*", "a~x[0-9A-Z]*"}, {"\"a\">5", "a>5"}, {"a>5 ", "a>5"}, {"a=5\r", "a=5"},
-		{"a>\"5\"", "a>5"}, {"a>5k", "a>\"5k\""}, {"a>1,000", "a>\"1,000\""}, {"a<=null", "a<=\"null\""},
-		{"a=>'b'", "a>=\"b\""}, {"a>", "a>\"\""}, {"a=", "a=\"\""}, {"a!= ", "a!=\"\""}, {"a~", "a~\"\""},
-		{"a>2026-1-5", "a>\"2026-1-5\""}, {"a>\"2026-01-05\"", "a>2026-01-05"}};
-	static const char *const refused[] = {"a!~b", ".=b", " =b", "a>1&&b=2", "a=1;a=2", "a=1;b=1;a!=1", "a>=1 and b=2",
-		"a=1||a=2", "a<1 OR a>2", "a=1,b=2", "a=1 b=2", "a=1&b=2", "a>1,b<2", "a!=1, b~x*", "a>\"x\" and b<\"y\"",
-		"a>\"x", "a>2026-01-05x", "a>2026-01-05T1", "a>0x10"};
-	static const char *const accepted[] = {"a=b=c", "a=>", "a=\"", "a b=c d", "a~>1", "a~~b", "a!=<b>", "a~\\\"b\"",
-		"a~\\[:digit:]", "a=[:digit:]", "a=1;a=1", "a!=1;a!=2", "a=1;a!=2", "a=1;a~2", "a=1;b=2", "a=this and that",
-		"a=1,2", "a=b=c,d", "a~1,b?2", "a>-.5e3", "a<2026-02", "a>=2026-01-31 12:00", "a<2026-01-31T12:00:00.5+01:00",
+	static const char *const refused[] = {"a", "a!", "=a", "!=a", "<=", ">1", "~a", "\"\"=1", "\"a\" =1", "a==b", "a!==b",
+		".a=b", "$.a.b=c", "a = b", "a= b", "a> 1", "a=>1", "a=<1", "a=~b*", "a~=b", "a<>1", "a='b'", "'a'=b",
+		"a~x[[:digit:]]*", "a>5 ", "a=5\r", "a>5k", "a>1,000", "a<=null", "a>", "a=", "a~", "a>2026-1-5", "a!~b", " =b",
+		"a>1&&b=2", "a=1;a=2", "a=1;b=1;a!=1", "a>=1 and b=2", "a=1||a=2", "a<1 OR a>2", "a=1,b=2", "a=1 b=2",
+		"a=1&b=2", "a!=1, b~x*", "a>\"x\" and b<\"y\"", "a>\"x", "a=\"\\x\"", "a>2026-01-05x", "a>2026-01-05T1",
+		"a>0x10"};
+	static const char *const accepted[] = {"a b=c d", "$ref=1", "a~\\\"b\"", "a~\\[:digit:]", "a=[[:digit:]]",
+		"a=1;a=\"1\"", "a!=1;a!=2", "a=1;a!=2", "a=1;a~2", "a=1;b=2", "a=this and that", "a=1,2", "a=b=c,d",
+		"a=YQ==", "a~1,b?2", "a>-.5e3", "a<2026-02", "a>=2026-01-31 12:00", "a<2026-01-31T12:00:00.5+01:00",
 		"a>\" x, <y \""};
-	char ending[TEXT_MAX];
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(corrections); i++) {
-		snprintf(ending, sizeof ending, "; write '%s'", corrections[i][1]);
-		if (!text_ends_with(bytes_of_text(mistake_of(corrections[i][0])), ending))
-			fail_msg("%s: %s", corrections[i][0], mistake_of(corrections[i][0]));
-		assert_string_equal(mistake_of(corrections[i][1]), "");
-	}
 	for (size_t i = 0; i < COUNT(refused); i++)
-		assert_string_not_equal(mistake_of(refused[i]), "");
+		if (is_accepted(refused[i]))
+			fail_msg("%s is accepted", refused[i]);
 	for (size_t i = 0; i < COUNT(accepted); i++)
-		assert_string_equal(mistake_of(accepted[i]), "");
+		if (!is_accepted(accepted[i]))
+			fail_msg("%s", mistake);
+	assert_false(is_accepted(".a=b"));
+	assert_true(text_ends_with(bytes_of_text(mistake), "write '\".a\"=b'"));
 }
 
-static void needed_quotes_are_no_part_of_the_value(void **state)
+static void put_string(struct rng *rng, const char *text, FILE *out)
 {
-	static const char *const rows[][2] = {{"a>\"5k\"", "5k"}, {"a=\"\"", ""}, {"a<\"'b'\"", "'b'"}, {"a=\"", "\""}};
-	char mistake[CRITERION_MISTAKE_SIZE];
-	struct criterion criterion;
+	fputc('"', out);
+	for (; *text; text++) {
+		unsigned char byte = (unsigned char)*text;
+		bool is_escaped = byte < ' ' || strchr("\"\\;", byte) || (byte < 0x80 && rng_below(rng, 4) == 0);
+
+		fprintf(out, is_escaped ? "\\u%04x" : "%c", byte);
+	}
+	fputc('"', out);
+}
+
+/* Writes `before`, the text as a JSON string, and `after`. */
+static void surround(struct rng *rng, const char *before, const char *text, const char *after, char out[4 * TEXT_MAX])
+{
+	FILE *file = fmemopen(out, 4 * TEXT_MAX, "w");
+
+	fputs(before, file);
+	put_string(rng, text, file);
+	fputs(after, file);
+	fclose(file);
+}
+
+/* A bare value either means itself, or is refused with a quoted form that does. */
+static void check_bare(const char *op, const char *value)
+{
+	char text[4 * TEXT_MAX];
+	struct criterion parsed;
+
+	snprintf(text, sizeof text, "a%s%s", op, value);
+	if (!criterion_parse(bytes_of_text(text), rooms, &parsed, mistake)) {
+		const char *advice = strstr(mistake, "meant, write '");
+
+		assert_non_null(advice);
+		advice += strlen("meant, write '");
+		snprintf(text, sizeof text, "%.*s", (int)strcspn(advice, "'"), advice);
+		assert_true(criterion_parse(bytes_of_text(text), rooms, &parsed, mistake));
+	} else if (value[0] == '"') {
+		return;
+	}
+	assert_true(text_is(parsed.path, "a") && text_is(parsed.value, value));
+}
+
+static void one_condition_selects_or_excludes_any_string(void **state)
+{
+	static const char *const pieces[] = {"=", "!", "<", ">", "~", "\"", "'", "\\", " ", ",", ";", "&", "|", "*", "[[:", ".",
+		"a", "1", "e", "null", "\n", "\t", "\x01", "\x7f", "é", "😀", "\xff", "\\u0041", TEXT_BOM};
+	char condition[4 * TEXT_MAX], record[4 * TEXT_MAX], other[4 * TEXT_MAX];
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
-		assert_null(criterion_parse(bytes_of_text(rows[i][0]), &criterion));
-		assert_true(criterion_accept(&criterion, 1, mistake));
-		assert_true(text_is(criterion.value, rows[i][1]));
+	for (uint64_t seed = 1; seed <= 10000; seed++) {
+		char value[TEXT_MAX] = "", longer[2 * TEXT_MAX];
+		struct rng rng;
+
+		rng_init(&rng, seed);
+		for (size_t n = rng_below(&rng, 7), size = 0; n > 0; n--)
+			size += (size_t)snprintf(value + size, sizeof value - size, "%s", PICK(&rng, pieces));
+		snprintf(longer, sizeof longer, "%s%s", value, PICK(&rng, pieces));
+		surround(&rng, "{\"a\":", value, "}", record);
+		surround(&rng, "{\"a\":", longer, "}", other);
+		for (int is_negated = 0; is_negated < 2; is_negated++) {
+			surround(&rng, is_negated ? "a!=" : "a=", value, "", condition);
+			expect(condition, record, !is_negated);
+			expect(condition, other, is_negated);
+			check_bare(is_negated ? "!=" : "=", value);
+		}
 	}
+	expect("a=\"x\\u0000\"", "{\"a\":\"x\\u0000\"}", true);
+	expect("a!=\"x\\u0000\"", "{\"a\":\"x\"}", true);
 }
 
 static void a_condition_on_an_array_holds_for_any_element(void **state)
@@ -152,7 +212,7 @@ static void a_condition_on_an_array_holds_for_any_element(void **state)
 	expect("a>30", record, false);
 	expect("a!=xy", record, false);
 	expect("none~*", record, false);
-	expect("none=", record, false);
+	expect("none=\"\"", record, false);
 	expect("none!=1", record, true);
 	expect("a=2", "{\"a\":[1],2}", false);
 	expect("a=cut", "{\"a\":[1,\"cut", false);
@@ -240,14 +300,6 @@ static bool is_number(const char *text, double *out)
 	return end != text && *end == '\0';
 }
 
-static void put_string(struct rng *rng, const char *text, FILE *out)
-{
-	fputc('"', out);
-	for (; *text; text++)
-		fprintf(out, *text == '"' || rng_below(rng, 4) == 0 ? "\\u%04x" : "%c", *text);
-	fputc('"', out);
-}
-
 static void draw_member(struct rng *rng, const char *name, struct model_value *value, FILE *out)
 {
 	double number;
@@ -266,7 +318,7 @@ static void draw_member(struct rng *rng, const char *name, struct model_value *v
 		put_string(rng, value->text, out);
 }
 
-static bool model_matches(const struct model_value *field, const char *op, const char *value)
+static bool model_matches(const struct model_value *field, const char *op, const char *value, bool is_quoted)
 {
 	bool is_scalar = field->type == STRING || field->type == LITERAL;
 	int order = strcmp(field->text, value);
@@ -278,7 +330,7 @@ static bool model_matches(const struct model_value *field, const char *op, const
 		return (is_scalar && order == 0) == (*op == '=');
 	if (*op == '~')
 		return is_scalar && fnmatch(value, field->text, 0) == 0;
-	if (is_number(value, &right)) {
+	if (!is_quoted && is_number(value, &right)) {
 		if (!is_scalar || !is_number(field->text, &left))
 			return false;
 		order = (left > right) - (left < right);
@@ -293,7 +345,7 @@ static bool check_seed(uint64_t seed)
 	static const char *const names[FIELDS] = {"a", "b", "c"}, *const paths[FIELDS] = {"a", "b", "in.c"};
 	static const char *const before[FIELDS] = {"{", ",", ",\"in\":{"},
 				 *const ops[] = {"=", "!=", "<", "<=", ">", ">=", "~"};
-	char record[4 * TEXT_MAX], conditions[4 * TEXT_MAX], value[TEXT_MAX];
+	char record[4 * TEXT_MAX], conditions[10 * TEXT_MAX], value[TEXT_MAX], quoted[4 * TEXT_MAX];
 	FILE *out = fmemopen(record, sizeof record, "w");
 	struct model_value field[FIELDS];
 	bool is_selected = true;
@@ -313,9 +365,13 @@ static bool check_seed(uint64_t seed)
 
 		(*op == '~' ? draw_pattern : draw_text)(&rng, value);
 		const char *operand = rng_below(&rng, 8) == 0 ? field[i].text : value;
+		double number;
+		bool is_quoted = !is_number(operand, &number) || rng_below(&rng, 2) == 0;
 
-		size += snprintf(conditions + size, sizeof conditions - (size_t)size, "%s%s%s;", paths[i], op, operand);
-		is_selected &= model_matches(&field[i], op, operand);
+		surround(&rng, "", operand, "", quoted);
+		size += snprintf(conditions + size, sizeof conditions - (size_t)size, "%s%s%s;", paths[i], op,
+			is_quoted ? quoted : operand);
+		is_selected &= model_matches(&field[i], op, operand, is_quoted);
 	}
 	expect(conditions, record, is_selected);
 	return is_selected;
@@ -388,9 +444,9 @@ static void a_survey_finds_the_field_that_no_record_has(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_condition_splits_at_its_first_equals_sign),
-		cmocka_unit_test(a_mistake_is_reported_with_a_correction_that_has_none),
-		cmocka_unit_test(needed_quotes_are_no_part_of_the_value),
+		cmocka_unit_test(a_condition_splits_at_its_first_operator),
+		cmocka_unit_test(bare_text_that_could_be_a_mistake_is_refused),
+		cmocka_unit_test(one_condition_selects_or_excludes_any_string),
 		cmocka_unit_test(a_condition_on_an_array_holds_for_any_element),
 		cmocka_unit_test(an_object_counts_as_a_missing_field),
 		cmocka_unit_test(cases_beyond_the_model),
@@ -400,5 +456,5 @@ int main(void)
 		cmocka_unit_test(a_survey_finds_the_field_that_no_record_has),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, NULL, free_rooms);
 }

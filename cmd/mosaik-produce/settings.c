@@ -257,20 +257,6 @@ static void compile_join(const struct produce_settings *settings)
 			usage_error("--join: extended regular expressions have no \\%c; use [0-9], [^0-9] or \\s", at[1]);
 }
 
-static void check_exclusion(const char *pattern)
-{
-	const char *any = strstr(pattern, ".*");
-	struct stat about;
-
-	if (pattern[0] == '^' || strpbrk(pattern, "$|") || strstr(pattern, "\\.") || strstr(pattern, ".+") || strstr(pattern, "**/") ||
-		(any == pattern && isalnum((unsigned char)any[2])))
-		warn("--exclude: '%s' is read as a shell pattern such as '*debug.log', without regular expressions or **", pattern);
-	else if (strncmp(pattern, "*/", 2) == 0)
-		warn("--exclude: '%s' applies to the working directory; give a file name or a full path, or confirm with ./", pattern);
-	else if (!strchr(pattern, '/') && stat(pattern, &about) == 0 && S_ISDIR(about.st_mode))
-		warn("--exclude: '%s' matches only file names; write '%s/' for the directory", pattern, pattern);
-}
-
 static void check_files(const struct produce_settings *settings)
 {
 	struct stat about;
@@ -279,8 +265,6 @@ static void check_files(const struct produce_settings *settings)
 		return;
 	if (settings->with_filename && settings->max_record < FOLLOWER_NAMED_MIN)
 		usage_error("--with-filename needs a --max-record of at least 8K, because the name is part of each record");
-	for (size_t i = 0; i < settings->exclusions.count; i++)
-		check_exclusion(settings->exclusions.text[i]);
 	if (settings->join)
 		compile_join(settings);
 	if (settings->common.framing != FRAMING_LINES)

@@ -33,7 +33,7 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 		return;
 	if (list->options.columns.count > 0) {
 		const struct verb_call call = {.shape = &list->shape, .options = &list->options};
-		const char *refusal = verb_why_unlisted(&call, part);
+		const char *refusal = verb_why_unlisted(&call, index, part);
 
 		if (refusal)
 			list->refusal = refusal;

@@ -438,6 +438,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 				.shape = &loader.shape,
 				.format = format,
 				.has_keys = loader.has_keys,
+				.keeps_first = (loader.conditions & PQUEUE_IF_ABSENT) != 0,
 				.has_nul = loader.has_keys && invocation->settings->common.null});
 		status = load(&loader);
 		if (status == EXIT_YES)

@@ -92,14 +92,10 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 	row stream 'mosaik-stream trim $s -- -0.001' 64 'has no unit' 'mosaik-stream info $s -o records' 3
 	row stream 'mosaik-consume --from -3600 --to end $s >out' 64 'or end-3600 for records' 'cat out' ''
 	row spool 'mosaik-produce --data d --rewind g=-5 $s' 64 'has no unit' : ''
-	row map 'printf "key\tvalue\n" | mosaik-map load $s -w 1h' 0 'looks like a header' 'mosaik-map keys $s' key
+	row map 'printf "key\tvalue\n" | mosaik-map load $s -w 1h' 0 'has the names of the columns' 'mosaik-map keys $s' key
 	row : 'printf "a\0b" | mosaik-produce --data d --enqueue $s' 0 '-F raw on both sides' spooled a0bn
 	row : 'mosaik-produce --data d --enqueue -m a -m b $s' 64 'for several records' 'find . -name d' ''
 	row : 'mosaik-produce --data d --enqueue -F whole $s </dev/null' 0 'omit -F' spooled n
-	for pattern in 'debug\.log$' d '*/audit.log'; do
-		row 'mkdir d; echo 12345 >log' "mosaik-produce --data e --linger 0 --max-record 4 --on-long fail --file log --exclude '$pattern' \$s" \
-			65 "--exclude: '$pattern'" : ''
-	done
 	start_lock_server
 	row : 'mosaik-group lock -w 60 $s -- echo ran >out' 0 'use -W' out ran
 	row : 'mosaik-group lock -- nice echo ran >out' 0 "in the place of the lock's name" out ran

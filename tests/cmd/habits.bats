@@ -589,7 +589,9 @@ positions_work() { # REWIND_COMMAND...
 		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header --replace
 		warns --header "Name${separator}2024\r\n" mosaik-map load m
 	done
-	warns 'line 2 repeats a key' '1\tj1\tx\n1\tj1\ty\n' mosaik-pqueue load q --replace
+	warns 'line 2 repeats a key, so it replaces' '1\tj1\tx\n1\tj1\ty\n' mosaik-pqueue load q --replace
+	warns 'the earlier row stays' '1\tj2\told\n1\tj2\tnew\n' mosaik-pqueue load q --if-absent
+	[ "$(mosaik-pqueue get q j2 -o value)" = old ]
 	warns 'line 1 is used like the others' 'Server\r\nweb1\r\n' mosaik-pqueue add q 1 -
 	# Comparing all keys would take quadratic time.
 	warns 'line 10003 repeats a key' "$(seq -f %g,1 10001)\n10001,2\n10000,2\n" mosaik-map load m
@@ -602,7 +604,7 @@ positions_work() { # REWIND_COMMAND...
 		[[ $output == *"$1"* && ${output:+x} == "${1:+x}" ]]
 	}
 	for kind in map vec set; do ready "mosaik-$kind" serve s --expect 1 --lan 2>"$kind.err"; done
-	warns --header sorted.tsv 'body\tmoons\nearth\t1\n' map
+	warns '' sorted.tsv 'body\tmoons\nearth\t1\n' map
 	warns '' sorted.tsv 'body\tmoons\nearth\t1\n' map --header
 	warns '' sorted.txt 'body\tmoons\nearth\t1\n' map
 	warns '' year.txt 'body\t2024\nearth\t1\n' map
@@ -614,8 +616,9 @@ positions_work() { # REWIND_COMMAND...
 		warns '' calc.txt 'Order No.\n17\n' "$kind"
 		warns '' calc.txt 'Name,City\nAl,Rome\n' "$kind"
 		warns '' names.txt 'Alice\nBob\n' "$kind"
-		warns --header calc.CSV 'email\na@b\n' "$kind"
+		warns '' calc.CSV 'email\na@b\n' "$kind"
 		warns '--format csv' two.csv 'name,n\na,1\n' "$kind" --header
+		warns 'loaded whole' two.tsv 'name\tn\na\t1\n' "$kind" --header
 		warns 'not closed' cell.txt 'a\n"x\ny"\n' "$kind"
 		warns '' calc.csv 'email\na@b\n' "$kind" --header
 		warns '' calc.csv 'a,1\n' "$kind" --format ls
@@ -626,7 +629,6 @@ positions_work() { # REWIND_COMMAND...
 		[ "$("mosaik-$kind" ls s | xargs)" = 'a@b c@d e@f' ]
 		run -65 "mosaik-$kind" load s --header <<<$'email\ra@b'
 		[[ $output == *'rows after a CR'* ]]
-		warns 'one entry' two.tsv 'name\tn\na\t1\n' "$kind" --header
 		warns --separator two.csv 'name;n\na;1\n' "$kind" --header --format csv
 	done
 }

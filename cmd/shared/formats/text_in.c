@@ -43,8 +43,7 @@ struct text_in {
 	size_t searched;    /* bytes after start that hold no end of a line */
 	uint64_t joined;    /* ends of lines inside the next record */
 	size_t joined_size; /* what was read of it before; it must be more now */
-	size_t no_crlf;     /* no CR LF begins between `start` and this position in `data` */
-	bool has_lf;        /* one was found */
+	bool has_lf;        /* an LF was found */
 	bool is_old_mac;    /* CR ends a line */
 	enum layout layout;
 	struct scan scan;
@@ -87,7 +86,6 @@ void text_in_put(struct text_in *text, struct bytes input)
 {
 	ASSERT(!text->ended);
 	buffer_drop_front(&text->data, text->start);
-	text->no_crlf -= text->no_crlf < text->start ? text->no_crlf : text->start;
 	text->start = text->last.start = 0;
 	decode(text, input);
 }
@@ -169,7 +167,7 @@ static enum text_status next_line(struct text_in *text, struct bytes *record)
 	size = end - text->start;
 	text->has_lf = text->has_lf || (has_end && !text->is_old_mac);
 	if (size > 0 && text->data.data[end - 1] == '\r' && (has_end || text->is_foreign)) {
-		text->is_foreign = true;
+		text->is_foreign |= text->line == 1;
 		size--;
 	}
 	if (size > text->record_max)
@@ -434,18 +432,6 @@ const char *text_in_problem(const struct text_in *text)
 bool text_in_is_foreign(const struct text_in *text)
 {
 	return text->is_foreign;
-}
-
-bool text_in_sees_crlf(struct text_in *text)
-{
-	size_t from = text->no_crlf > text->start ? text->no_crlf : text->start;
-	const uint8_t *found;
-
-	if (from >= text->data.size)
-		return false;
-	found = memmem(text->data.data + from, text->data.size - from, "\r\n", 2);
-	text->no_crlf = found ? (size_t)(found - text->data.data) : text->data.size - 1;
-	return found != NULL;
 }
 
 bool text_in_has_json_lines(const struct text_in *text)

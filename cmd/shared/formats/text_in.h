@@ -52,11 +52,9 @@ bool text_in_is_empty(const struct text_in *text);
 
 uint64_t text_in_line(const struct text_in *text);       /* on which the last record or the problem begins, from 1 on */
 const char *text_in_problem(const struct text_in *text); /* "a JSON value that begins here has no end"; names no line */
-/* Returns whether the input so far has a byte-order mark or CR LF, which no program of ours writes. */
+/* Returns whether the input has a byte-order mark, or its first record ends with CR, which no program of ours writes. */
 bool text_in_is_foreign(const struct text_in *text);
 
-/* Returns whether CR LF comes behind the last record, as far as the input is here. */
-bool text_in_sees_crlf(struct text_in *text);
 /* Returns whether the last record was read as JSON with one value a line. */
 bool text_in_has_json_lines(const struct text_in *text);
 

@@ -3,10 +3,7 @@
  */
 #include "cmd/shared/stdio/text_feed.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
-#include <limits.h>
-#include <stdlib.h>
 
 #include "core/base/memory.h"
 #include "cmd/shared/options/options.h"
@@ -14,7 +11,6 @@
 struct text_feed {
 	struct feed *feed;
 	struct text_in *text;
-	bool has_table_name;
 };
 
 typedef enum text_status text_next(struct text_in *text, struct bytes *out);
@@ -22,17 +18,10 @@ typedef enum text_status text_next(struct text_in *text, struct bytes *out);
 struct text_feed *text_feed_open(struct uv_loop_s *loop, enum text_form form, size_t record_max)
 {
 	struct text_feed *feed = memory_new(sizeof *feed);
-	char path[PATH_MAX];
 
-	feed->has_table_name = realpath("/dev/stdin", path) && fnmatch("*.[ct]sv", path, FNM_CASEFOLD) == 0;
 	feed->feed = feed_open(loop, FRAMING_RAW, record_max);
 	feed->text = text_in_new(form, record_max);
 	return feed;
-}
-
-bool text_feed_is_table(const struct text_feed *feed)
-{
-	return feed->has_table_name;
 }
 
 void text_feed_close(struct text_feed *feed)

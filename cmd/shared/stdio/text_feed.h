@@ -19,7 +19,6 @@ enum feed_status text_feed_peek(struct text_feed *feed, struct bytes *rest); /* 
 /* After FEED_BAD: reads a piece of the input and drops it, so that its writer does not block. FEED_RECORD: there may be more. */
 enum feed_status text_feed_discard(struct text_feed *feed);
 
-bool text_feed_is_table(const struct text_feed *feed); /* stdin is a file named *.csv or *.tsv */
 struct text_in *text_feed_text(struct text_feed *feed); /* for text_in_line, text_in_again, text_in_join */
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * collection_input.c - see collection_input.h.
  *
- *      first line -> FORM_COLUMNS, FORM_CSV, FORM_JSON, or FORM_LIST?: whether [... is a list shows in the first 8 MiB
+ *      first line -> FORM_COLUMNS, FORM_SHEET, FORM_CSV, FORM_JSON, or FORM_LIST?: the first 8 MiB show if [... is a list
  *
  * A blank line is no entry, except where it can be one: an empty value in a vec, and the empty key, which stands first
  * in a list that a store prints. An empty line after others comes from an editor.
@@ -11,7 +11,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "client/backup/backup_file.h"
@@ -19,6 +18,7 @@
 #include "core/base/memory.h"
 #include "core/base/text.h"
 #include "core/base/table.h"
+#include "core/wire/json_scan.h"
 #include "cmd/shared/values/field.h"
 #include "cmd/shared/values/values_csv.h"
 #include "cmd/shared/values/values_members.h"
@@ -34,14 +34,24 @@
 #define KEYS_COMPARED 10000 /* the cost of an insertion grows with the table */
 #define WHOLE_INPUT "'set STORE -' stores the whole input"
 
-enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
+#define USE_FORMAT "use --format ls to keep quotes and read escapes, or --format csv --separator tab to read quoted fields"
+
+enum form {
+	FORM_OPEN,
+	FORM_COLUMNS, /* tabs and escapes, as `ls` prints them */
+	FORM_SHEET,   /* tabs and quotes */
+	FORM_CSV,
+	FORM_JSON,
+	FORM_LIST,
+	FORM_AMBIGUOUS /* `ls` could have printed the first line, which is also valid in another form */
+};
 
 /* What is taken as it stands, although it may be a mistake. Each is told once. */
 enum input_doubt {
 	DOUBT_SEPARATOR,
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
-	DOUBT_ARRAY,
+	DOUBT_JSON,
 	DOUBT_OPEN_QUOTE,
 	DOUBT_REPEATED_KEY,
 	DOUBTS
@@ -62,9 +72,10 @@ struct collection_input {
 	uint64_t count;   /* of entries so far */
 	uint64_t skipped; /* the first blank line that was no entry; 0: none */
 	uint64_t comment; /* the line that decided the format, if it begins like a comment; 0: it does not */
-	bool has_quotes;  /* a number stood in quotes, so they are a spreadsheet's */
 	char first[VALUES_SHOWN_SIZE]; /* the first key, or the first value of a vec */
 	bool has_summary;
+	bool keeps_first; /* of two rows with one key */
+	bool may_be_listed; /* see entry_line_may_be_listed; for an array */
 	uint64_t repeats; /* of keys */
 	struct number_table keys; /* checksums; see count_key */
 	bool is_told[DOUBTS];
@@ -84,6 +95,8 @@ struct collection_input *collection_input_open(const struct collection_input_opt
 	if (options->has_keys)
 		input->shape.kind = COLLECTION_SET;
 	input->format = options->format;
+	input->may_be_listed = true;
+	input->keeps_first = options->keeps_first;
 	input->has_summary = isatty(STDERR_FILENO);
 	input->csv = values_csv_new(&input->shape, options->format.separator);
 	if (options->has_nul)
@@ -188,76 +201,21 @@ static bool is_text(const struct collection_input *input, enum part part)
 	return collection_has(input->shape.kind, part) && type_size(type) == 0 && type != TYPE_JSON;
 }
 
-static bool may_be_sheet(const struct collection_input *input)
-{
-	return text_feed_is_table(input->text) || text_in_is_foreign(text_feed_text(input->text));
-}
-
 static bool is_table(const struct collection_input *input)
 {
-	return input->form == FORM_CSV || input->format.has_header || may_be_sheet(input);
+	return input->form == FORM_CSV || input->form == FORM_SHEET || input->format.has_header;
 }
 
-/* Export-Csv of Windows PowerShell begins with such a line. */
+/* Export-Csv of Windows PowerShell begins with such a line. It has no separator, so it cannot be an entry. */
 static bool names_type(const struct collection_input *input, struct bytes line)
 {
 	const char separators[] = {',', ';', '\t', input->format.separator, '\0'};
 	size_t size = line.size;
 
-	return input->line == 1 && input->format.kind != INPUT_LS && may_be_sheet(input) && text_starts_with(line, "#TYPE ") &&
+	return input->line == 1 && input->format.kind != INPUT_LS && !is_alone(input) && text_starts_with(line, "#TYPE ") &&
 		text_take(&line, separators).size == size;
 }
 
-static bool is_word(struct bytes text, const char *word)
-{
-	return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
-}
-
-/* An array that is all of the input has been read as one: this is none, or has other lines beside it. */
-static bool looks_like_array(struct bytes line)
-{
-	return line.size > 0 && line.data[0] == '[' && (line.size == 1 || line.data[line.size - 1] == ']');
-}
-
-static void doubt_fields(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
-{
-	unsigned doubts = field_doubts_of_line(line);
-
-	for (unsigned i = 0; i < PARTS; i++)
-		if (collection_has(input->shape.kind, (enum part)i))
-			doubts |= field_doubts_of_text((enum part)i, input->shape.type[i], buffer_bytes(&part[i]));
-	if (input->form == FORM_CSV)
-		doubts &= ~(unsigned)(FIELD_QUOTES | FIELD_ESCAPE);
-	if (input->form == FORM_CSV && is_text(input, PART_VALUE) && text_starts_with(buffer_bytes(&part[PART_VALUE]), " ") &&
-		!memmem(line.data, line.size, (char[]){input->csv.separator, '"', ' '}, 3) && !is_alone(input))
-		tell(input, DOUBT_SEPARATOR, "has a space after its separator: the space is part of the value");
-	if (is_alone(input) || input->has_quotes || text_in_is_foreign(text_feed_text(input->text)))
-		doubts &= ~(unsigned)FIELD_ESCAPE;
-	if (input->format.kind == INPUT_DETECT &&
-		(input->form == FORM_CSV ? input->csv.separator == '\t' : text_in_is_foreign(text_feed_text(input->text))))
-		doubts |= field_doubts_of_quotes(&input->shape, line);
-	if (input->format.kind == INPUT_DETECT && input->form == FORM_COLUMNS && input->shape.type[PART_VALUE] == TYPE_JSON &&
-		text_ends_with(line, "]\"") && may_be_sheet(input))
-		tell(input, DOUBT_ARRAY, "has an array in quotes, which is loaded as a string; --format csv or --separator tab reads the array");
-	if (names_type(input, line))
-		doubts |= FIELD_SYNTAX;
-	if (input->has_keys)
-		doubts |= field_doubts_of_whole(input->text, input->shape.type[PART_KEY], line);
-	field_warn(input->line, doubts, &input->warned);
-}
-
-/* For a spreadsheet's file. The content of the row plays no part. */
-static void doubt_first_row(struct collection_input *input)
-{
-	if (input->form == FORM_CSV)
-		tell(input, DOUBT_NAMES,
-			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
-	else if (!input->is_told[DOUBT_NAMES])
-		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm",
-			text_in_is_foreign(text_feed_text(input->text)) ? "--separator tab" : "--format ls");
-}
-
-/* A key that repeats in a table suggests that its columns have another order. */
 static void count_key(struct collection_input *input, struct bytes key)
 {
 	bool warns = input->form != FORM_JSON && input->format.kind != INPUT_LS && !is_alone(input) &&
@@ -272,21 +230,32 @@ static void count_key(struct collection_input *input, struct bytes key)
 	else if (input->count < KEYS_COMPARED)
 		number_table_put(&input->keys, bytes_get_be64(sum.byte), input);
 	if (warns && input->repeats > 0)
-		tell(input, DOUBT_REPEATED_KEY, "repeats a key, so it replaces an earlier row; check the order of the columns");
+		tell(input, DOUBT_REPEATED_KEY,
+			input->keeps_first ? "repeats a key, so it is not stored: the earlier row stays"
+					   : "repeats a key, so it replaces an earlier row");
 }
 
 static void doubt(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
 {
-	/* The header may follow a title, or come from a second file that was appended to the first. */
-	if (is_word(buffer_bytes(&part[PART_KEY]), "key") && is_word(buffer_bytes(&part[PART_VALUE]), "value") && is_table(input))
-		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips a first line");
-	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->count == 0 && is_word(line, "[]"))
-		tell(input, DOUBT_ARRAY, "looks like a JSON array, but is loaded as text; --format dump reads it as no entries");
-	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
-		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the input is not one array of strings or entries: it is read as text");
+	unsigned doubts = field_doubts_of_line(line);
+
+	for (unsigned i = 0; i < PARTS; i++)
+		if (collection_has(input->shape.kind, (enum part)i))
+			doubts |= field_doubts_of_text((enum part)i, input->shape.type[i], buffer_bytes(&part[i]));
+	if (input->form == FORM_CSV)
+		doubts &= ~(unsigned)FIELD_QUOTES;
+	if (is_alone(input) || input->form != FORM_COLUMNS)
+		doubts &= ~(unsigned)FIELD_ESCAPE;
+	if (is_alone(input) && input->form == FORM_COLUMNS)
+		doubts |= field_doubts_of_whole(input->text, input->shape.type[first_part(input)], line) & FIELD_OPEN_QUOTE;
+	if (input->has_keys)
+		doubts |= field_doubts_of_whole(input->text, input->shape.type[PART_KEY], line) & FIELD_HEADER;
+	if (input->form == FORM_CSV && is_text(input, PART_VALUE) && text_starts_with(buffer_bytes(&part[PART_VALUE]), " ") &&
+		!memmem(line.data, line.size, (char[]){input->csv.separator, '"', ' '}, 3) && !is_alone(input))
+		tell(input, DOUBT_SEPARATOR, "has a space after its separator: the space is part of the value");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && text_trim(line, " \t").size == 0)
 		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
-	doubt_fields(input, line, part);
+	field_warn(input->line, doubts, &input->warned);
 }
 
 /* ---- blank lines ---- */
@@ -302,7 +271,8 @@ static bool is_nothing(struct collection_input *input, struct bytes line)
 		return true;
 	if (is_alone(input))
 		return input->shape.kind != COLLECTION_VEC && line.size == 0 && input->count > 0;
-	return !text_has(line, '\t') || (input->count > 0 && (input->format.kind != INPUT_LS || line.data[0] != ' '));
+	/* `ls` prints an entry of spaces like this. */
+	return !text_has(line, '\t') || (input->count > 0 && (input->form != FORM_COLUMNS || !text_has(line, ' ')));
 }
 
 /* Separators alone are a spreadsheet's empty row, but spaces could be a key or a value. */
@@ -359,6 +329,9 @@ static enum feed_status decide_list(struct collection_input *input)
 	if (status != FEED_RECORD)
 		return status;
 	input->form = is_list(input, start) ? FORM_JSON : FORM_COLUMNS;
+	input->may_be_listed = entry_line_may_be_listed(input->kind, start);
+	if (input->form != FORM_JSON && is_text(input, first_part(input)))
+		tell(input, DOUBT_JSON, "is read as text, because the input is not one JSON array of strings or entries");
 	text_in_again(text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
 	return FEED_RECORD;
 }
@@ -380,43 +353,57 @@ static bool names_separator(struct bytes line)
 	return line.size == strlen("sep=;") && memcmp(line.data, "sep=", strlen("sep=")) == 0 && line.data[line.size - 1] != '"';
 }
 
-/* A line without a TAB cannot be a line of columns. */
-static enum form choose_table(struct collection_input *input, struct bytes line)
+/* Returns whether `ls` could have printed the line. */
+static bool is_plain_row(const struct collection_input *input, struct bytes line)
 {
-	const uint8_t *tab = line.size > 0 ? memchr(line.data, '\t', line.size) : NULL;
-	bool is_csv = !is_alone(input) && !tab &&
-		      (text_has(line, ',') || text_has(line, ';') || names_separator(line) || text_starts_with(line, "\""));
+	struct buffer part[PARTS] = {{0}};
+	char problem[VALUES_PROBLEM_SIZE];
+	enum error error = values_read_columns(&input->shape, VALUES_QUOTES_STAY, line, part, problem);
 
-	if (tab && !is_alone(input) && line.data[0] != '"' &&
-			csv_is_open(&(struct csv_scan){0}, bytes_of(line.data, (size_t)(tab - line.data)), ",;"))
-		tell(input, DOUBT_OPEN_QUOTE, "looks like CSV with a TAB in quotes: it is split at the TAB; --format csv reads CSV");
-	return is_csv || (input->format.has_header && !tab && names_separator(line)) ? FORM_CSV : FORM_COLUMNS;
+	for (unsigned i = 0; i < PARTS; i++)
+		buffer_fini(&part[i]);
+	return error == OK;
 }
 
-static enum form choose(struct collection_input *input, struct bytes line, struct buffer part[PARTS])
+/* A line without a TAB cannot be a line of columns. choose_tabs refines FORM_COLUMNS when the first row is complete. */
+static enum form choose_table(const struct collection_input *input, struct bytes line)
 {
-	bool is_json = input->shape.type[first_part(input)] == TYPE_JSON, is_whole, begins;
+	struct bytes rest = line, first = text_take(&rest, "\t");
+
+	if (is_alone(input))
+		return input->format.has_header && names_separator(line) && first.size == line.size ? FORM_CSV : FORM_COLUMNS;
+	if (first.size < line.size)
+		return line.data[0] != '"' && csv_is_open(&(struct csv_scan){0}, first, ",;") ? FORM_AMBIGUOUS : FORM_COLUMNS;
+	bool is_csv = text_has(line, ',') || text_has(line, ';') || names_separator(line) || text_starts_with(line, "\"");
+
+	return is_csv ? FORM_CSV : FORM_COLUMNS;
+}
+
+static enum form choose(const struct collection_input *input, struct bytes line, struct buffer part[PARTS])
+{
+	struct bytes json = text_trim(line, " \t");
+	bool is_json = input->shape.type[first_part(input)] == TYPE_JSON, is_whole;
 	char problem[VALUES_PROBLEM_SIZE];
 
 	if (input->format.kind != INPUT_DETECT)
 		return input->format.kind == INPUT_DUMP ? FORM_JSON : input->format.kind == INPUT_LS ? FORM_COLUMNS : FORM_CSV;
-	if (line.size == 0 || (line.data[0] != '{' && line.data[0] != '[') || input->format.has_header)
+	if (json.size == 0 || (json.data[0] != '{' && json.data[0] != '[') || input->format.has_header)
 		return choose_table(input, line);
-	begins = begins_json(line, &is_whole);
-	if (!begins && text_feed_is_table(input->text))
-		return choose_table(input, line);
-	if (line.data[0] == '{') {
-		if (input->has_keys || (!is_alone(input) && entry_line_has_json_column(line)))
-			return FORM_COLUMNS;
-		/* A first column of type json may begin like an entry, but then it has other members. */
-		return is_json && !(begins && !is_whole) && values_read_entry(&input->shape, line, part, problem) != OK
-			       ? FORM_COLUMNS
-			       : FORM_JSON;
-	}
-	if (is_alone(input))
-		return begins && !(is_json && is_whole) ? FORM_LIST : FORM_COLUMNS;
-	return values_read_columns(&input->shape, VALUES_QUOTES_STAY, line, part, problem) == OK ? FORM_COLUMNS
-												 : FORM_JSON;
+	struct bytes first = json_take_value(&(struct json_scan){json.data, line.data + line.size});
+
+	if (!is_alone(input) && is_plain_row(input, line))
+		return text_has(first, '\t') && begins_json(first, &is_whole) ? FORM_AMBIGUOUS : FORM_COLUMNS;
+	/* An entry has a comma between its parts, and a colon in each. A key such as {6F96} has neither. */
+	if (!is_alone(input))
+		return first.size < json.size && !text_has(first, ',') ? choose_table(input, line) : FORM_JSON;
+	bool is_begun = begins_json(json, &is_whole);
+
+	if (json.data[0] == '[')
+		return is_begun && !(is_json && is_whole) ? FORM_LIST : FORM_COLUMNS;
+	if (input->has_keys || (!text_has(first, ':') && text_ends_with(first, "}")))
+		return FORM_COLUMNS;
+	/* A value of type json may be an object too, but then it lacks the member of an entry. */
+	return is_json && is_whole && values_read_entry(&input->shape, json, part, problem) != OK ? FORM_COLUMNS : FORM_JSON;
 }
 
 /* The first line exceeds the limit. Only JSON can have several entries in a line; any other form refuses it. */
@@ -434,33 +421,46 @@ static enum form choose_for_long_line(const struct collection_input *input, stru
 	return FORM_COLUMNS;
 }
 
-/* Sets the form, in which the line is then read again. */
-static void begin_entries(struct collection_input *input, struct bytes line, struct buffer part[PARTS])
+static enum feed_status refuse_two_ways(const struct collection_input *input, const char *advice)
+{
+	report("entry", NULL, "line %" PRIu64 " can be read in two ways: %s", input->line, advice);
+	return FEED_BAD;
+}
+
+/* Sets the form, in which the line is then read again. Returns false after an error message. */
+static bool begin_entries(struct collection_input *input, struct bytes line, struct buffer part[PARTS])
 {
 	input->form = line.size > LINE_MAX_BYTES ? choose_for_long_line(input, line) : choose(input, line, part);
 	input->comment = text_starts_with(line, "#") || text_starts_with(line, "//") ? input->line : 0;
 	text_in_again(text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
+	if (input->form == FORM_AMBIGUOUS)
+		(void)refuse_two_ways(input, "use --format ls to split it at its TAB, or else --format dump or --format csv");
+	return input->form != FORM_AMBIGUOUS;
 }
 
 /* ---- entries ---- */
 
-/* Quotes around a number are a spreadsheet's, and so are those around the texts beside it. */
-static enum error read_columns(struct collection_input *input, struct bytes record, struct buffer part[PARTS],
+static enum error read_columns(const struct collection_input *input, struct bytes row, struct buffer part[PARTS],
 	char problem[VALUES_PROBLEM_SIZE])
 {
-	bool has_quotes = input->has_quotes || text_in_is_foreign(text_feed_text(input->text));
+	enum values_quotes quotes = input->form == FORM_SHEET ? VALUES_QUOTES_GO : VALUES_QUOTES_STAY;
+	enum error error = values_read_columns(&input->shape, quotes, row, part, problem);
 	char other[VALUES_PROBLEM_SIZE];
-	enum error error;
 
-	if (input->format.kind == INPUT_LS)
-		return values_read_columns(&input->shape, VALUES_QUOTES_STAY, record, part, problem);
-	if (has_quotes)
-		return values_read_columns(&input->shape, VALUES_QUOTES_GO, record, part, problem);
-	error = values_read_columns(&input->shape, VALUES_QUOTES_STAY, record, part, problem);
-	if (error == OK)
+	if (input->form == FORM_SHEET || input->format.kind == INPUT_LS)
+		return error;
+	/* A line that is valid only without its quotes has one meaning. */
+	if (error != OK && !text_has(row, '\n') && values_read_columns(&input->shape, VALUES_QUOTES_GO, row, part, other) == OK)
 		return OK;
-	input->has_quotes = values_read_columns(&input->shape, VALUES_QUOTES_GO, record, part, other) == OK;
-	return input->has_quotes ? OK : error;
+	if (is_alone(input))
+		return error;
+	if (field_has_quoted_text(&input->shape, row))
+		snprintf(problem, VALUES_PROBLEM_SIZE, "it has a text in quotes (" USE_FORMAT ")");
+	else if (text_trim(row, " \t").size == 0 && text_has(row, ' '))
+		snprintf(problem, VALUES_PROBLEM_SIZE, "it has only whitespace (remove it, or use --format ls to load it)");
+	else
+		return error;
+	return ERROR_MALFORMED;
 }
 
 /* Returns whether `ls` could have printed the JSON record as one key or value. */
@@ -469,18 +469,23 @@ static bool may_be_ls(const struct collection_input *input)
 	return input->format.kind == INPUT_DETECT && values_state_is_required(&input->shape);
 }
 
-/* Reports a valid first record that leaves it open whether `ls` printed the input. */
-static bool refuse_ambiguous(const struct collection_input *input, struct bytes record)
+/* For the first JSON record, which is valid. Refuses it if `ls` could have printed the input. */
+static enum feed_status check_first_json(struct collection_input *input, struct bytes record)
 {
-	if (input->count > 0 || !may_be_ls(input) ||
-		!entry_line_is_ambiguous(input->shape.type[first_part(input)], record,
-			text_in_has_json_lines(text_feed_text(input->text))))
-		return false;
-	report("entry", NULL, "line %" PRIu64 " can be read in two ways: %s", input->line,
-		input->has_keys ? "print the keys of a JSON array with jq -r '.[]', or end each key with a NUL and use -0"
-				: "use --format ls to load each line whole, as ls prints it, "
-				  "or --format dump to load the entries in its JSON");
-	return true;
+	if (input->shape.type[first_part(input)] == TYPE_JSON && !text_in_has_json_lines(text_feed_text(input->text)))
+		return FEED_RECORD;
+	if (!input->may_be_listed || !entry_line_may_be_listed(input->kind, record))
+		return FEED_RECORD;
+	if (!entry_line_is_dumped(input->kind, record) || (text_has(record, '\n') && input->kind == COLLECTION_SET))
+		return refuse_two_ways(input,
+			input->has_keys ? "print the keys of a JSON array with jq -r '.[]', "
+					  "or end each key with a NUL and use -0"
+					: "use --format ls to load each line whole, as ls prints it, "
+					  "or --format dump to load the entries in its JSON");
+	if (text_has(record, '\n') && input->kind == COLLECTION_VEC)
+		tell(input, DOUBT_JSON,
+			"begins a dump, whose entries are loaded: --format dump confirms, and --format ls loads its lines");
+	return FEED_RECORD;
 }
 
 static bool read_object(struct collection_input *input, struct bytes record, struct buffer part[PARTS],
@@ -506,19 +511,10 @@ static enum feed_status read_json(struct collection_input *input, struct bytes r
 	else if (!may_be_ls(input) || input->count == 0 || !text_in_has_json_lines(text_feed_text(input->text)))
 		is_valid = values_read_alone(&input->shape, first, record, &part[first], problem) == OK;
 	if (is_valid)
-		return refuse_ambiguous(input, record) ? FEED_BAD : FEED_RECORD;
+		return input->count == 0 && may_be_ls(input) ? check_first_json(input, record) : FEED_RECORD;
 	return may_be_ls(input) && !input->has_keys
 		? refuse_with_advice(input, problem, "to load each line whole, as ls prints it, use --format ls")
 		: refuse(input, problem);
-}
-
-/* Returns whether a first row that fits the types could still be a header. */
-static bool has_only_texts(const struct collection_input *input)
-{
-	for (unsigned i = 0; i < PARTS; i++)
-		if (collection_has(input->shape.kind, (enum part)i) && !is_text(input, (enum part)i))
-			return false;
-	return true;
 }
 
 /* Returns false after an error message. */
@@ -553,21 +549,18 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 	input->has_rows = true;
 	if (error == ERROR_BAD_TEXT && may_be_header)
 		return refuse_with_advice(input, problem, "if the line is a header, use --header");
-	if (error == ERROR_MALFORMED && input->format.kind == INPUT_DETECT && input->form == FORM_COLUMNS &&
+	if (error == ERROR_MALFORMED && input->format.kind == INPUT_DETECT && input->form != FORM_CSV &&
 		!text_has(record, '\t') && input->count <= (input->comment > 0))
 		return refuse(input, "it has no TAB, and CSV or JSON must begin in the first line");
 	if (error != OK)
 		return refuse(input, problem);
-	bool is_undeclared = input->format.kind == INPUT_DETECT && !input->has_keys && is_table(input);
-
-	if (is_undeclared && may_be_header && !is_alone(input))
-		doubt_first_row(input);
+	if (may_be_header && input->format.kind == INPUT_DETECT && is_table(input) && !holds_one_value(input))
+		tell(input, DOUBT_NAMES,
+			input->form == FORM_CSV
+				? "is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm"
+				: "is loaded as an entry: use --header to skip it, or --separator tab to confirm");
 	if (input->format.kind != INPUT_LS)
 		doubt(input, record, part);
-	if (is_undeclared && input->form == FORM_COLUMNS && (input->kind == COLLECTION_VEC || input->kind == COLLECTION_SET) &&
-		(may_be_header || (has_only_texts(input) && (text_has(record, ',') || text_has(record, ';') || text_has(record, '\t')))))
-		tell(input, DOUBT_NAMES,
-			"is loaded as one entry: --header skips a header, --format csv reads cells, and --format ls confirms");
 	return FEED_RECORD;
 }
 
@@ -612,12 +605,15 @@ static enum feed_status take(struct collection_input *input, struct bytes record
 
 enum row_step { ROW_TAKE, ROW_SKIP, ROW_BAD };
 
-/* line: the last one of a quoted field. A separator that a blank follows is punctuation. */
-static bool looks_like_row(struct bytes line, char separator)
+/* Only the end of the first row shows whether a spreadsheet wrote it, because a line break in a cell is LF alone. */
+static bool may_span_lines(const struct collection_input *input, struct bytes record)
 {
-	const uint8_t *found = line.size > 1 ? memchr(line.data, separator, line.size - 1) : NULL;
-
-	return found && found[1] != ' ' && !memchr(line.data, '"', (size_t)(found - line.data));
+	if (input->form != FORM_COLUMNS)
+		return true;
+	if (input->has_rows)
+		return false;
+	return text_in_is_foreign(text_feed_text(input->text)) || input->format.has_header ||
+		(!is_alone(input) && field_has_quoted_text(&input->shape, record));
 }
 
 /* Joins the next line to a record that ends inside quotes, as a cell of a spreadsheet may. ROW_SKIP: it did. */
@@ -627,71 +623,65 @@ static enum row_step join_lines(struct collection_input *input, struct bytes rec
 	const char known[] = {input->form == FORM_CSV ? input->csv.separator : '\t', '\0'};
 	const char *separators = known[0] ? known : input->format.kind == INPUT_DETECT ? ",;\t" : ",;";
 	bool is_joined = input->scan.scanned > 0, was_broken = input->scan.is_broken;
-	struct bytes added = bytes_of(record.data + input->scan.scanned, record.size - input->scan.scanned);
 	bool is_open = csv_is_open(&input->scan, record, separators);
 
 	if (is_joined && input->scan.is_broken && !was_broken) {
 		(void)refuse(input, "a quote opens a field, and the next quote, in a later line, does not end it");
 		return ROW_BAD;
 	}
-	/* Inside a cell, spreadsheets end lines with LF alone: nothing foreign may have come yet. */
-	if (is_open && (input->form == FORM_CSV || text_in_is_foreign(text) || text_in_sees_crlf(text))) {
-		input->has_quotes = true;
+	if (is_open && (is_joined || may_span_lines(input, record))) {
 		text_in_join(text);
 		return ROW_SKIP;
 	}
-	if (is_open && !input->has_keys && (!is_alone(input) || is_text(input, first_part(input))))
-		tell(input, DOUBT_OPEN_QUOTE,
-			"has a quote that is not closed: it is read as text; --separator tab reads quoted fields");
-	if (is_joined && (added.data[0] == '\r' || (!is_alone(input) && looks_like_row(added, separators[0]))))
-		tell(input, DOUBT_OPEN_QUOTE, "has a quoted field with lines that look like rows: they are read as one field");
+	if (is_joined && input->format.kind == INPUT_DETECT && (input->has_rows || !input->format.has_header))
+		tell(input, DOUBT_OPEN_QUOTE, "has a quoted field that spans several lines: they are read as one field");
 	input->scan = (struct csv_scan){0};
 	return ROW_TAKE;
 }
 
 static bool find_separator(struct collection_input *input, struct bytes row)
 {
-	char problem[VALUES_PROBLEM_SIZE], pair[] = ", ";
+	char problem[VALUES_PROBLEM_SIZE];
+	const char pair[] = {is_alone(input) ? ',' : values_csv_detect(&input->shape, row, problem), ' '};
 
-	if ((text_has(row, '\t') || (is_alone(input) && text_has(row, ';'))) && !text_has(row, '"'))
-		tell(input, DOUBT_SEPARATOR, "has a TAB or semicolon that is read as text; to split there, use --separator tab or ';'");
-	if (is_alone(input)) {
-		input->csv.separator = ',';
-		return true;
-	}
-	input->csv.separator = pair[0] = values_csv_detect(&input->shape, row, problem);
+	input->csv.separator = pair[0];
 	if (pair[0] == '\0') {
 		(void)refuse(input, problem);
 		return false;
 	}
-	if (pair[0] == ',' && text_has(row, ';') && !text_has(row, '"'))
-		tell(input, DOUBT_SEPARATOR, "is split at its comma, and its semicolons are read as text; --separator chooses");
+	if (text_has(row, '"'))
+		return true;
+	if (text_has(row, '\t') || (pair[0] == ',' && text_has(row, ';')))
+		tell(input, DOUBT_SEPARATOR,
+			"has a TAB or semicolon that is read as text; to split there, use --separator tab or ';'");
 	/* In "alice Hello, world" the comma is punctuation. Spreadsheets write no blank after a separator. */
-	if (input->format.kind == INPUT_CSV || text_has(row, '"') || !memmem(row.data, row.size, pair, 2))
+	if (input->format.kind == INPUT_CSV || !memmem(row.data, row.size, pair, 2))
 		return true;
 	(void)refuse(input, "it has no TAB, and a space follows its comma or semicolon (if it is CSV, use --format csv)");
 	return false;
 }
 
-/* A first line of columns that names the parts is a header, unless it can be an entry and leaves the columns as they are. */
-static bool has_tab_header(struct collection_input *input, struct bytes row)
+/* Chooses the dialect of a file with tabs from its complete first row. Returns false after an error message. */
+static bool choose_tabs(struct collection_input *input, struct bytes row)
 {
 	struct values_csv plain = values_csv_new(&input->shape, '\t'), named = plain;
-	char unused[VALUES_SHOWN_SIZE];
+	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
+	struct bytes rest = row, line = text_take(&rest, "\n");
+	bool is_listing = !is_foreign && !input->format.has_header && is_plain_row(input, line);
+	bool has_names = !is_alone(input) && values_csv_use_header(&named, row);
 
-	if (input->format.kind != INPUT_DETECT || is_alone(input) || !values_csv_use_header(&named, row))
+	if (has_names && !is_listing) {
+		input->form = FORM_CSV;
+		input->csv.separator = '\t';
+	} else if (has_names && values_csv_has_misplaced_name(&plain, row)) {
+		(void)refuse_two_ways(input, "use --header if it names the columns, or --format ls if it is an entry");
 		return false;
-	if (input->format.has_header || !has_only_texts(input) || values_csv_find_unused(&named, row, unused))
-		return true;
-	if (!values_csv_has_misplaced_name(&plain, row)) {
-		if (text_in_is_foreign(text_feed_text(input->text)))
-			return true;   /* `ls` did not print it */
+	} else if (has_names) {
 		tell(input, DOUBT_NAMES,
-			"looks like a header, but counts as an entry: --header skips it, and --format ls confirms that it is an entry");
-		return false;
+			"has the names of the columns, but is loaded as an entry: --header skips it, and --format ls confirms");
+	} else if (is_foreign || (!is_listing && (text_starts_with(row, "\"") || memmem(row.data, row.size, "\t\"", 2)))) {
+		input->form = FORM_SHEET;
 	}
-	warn("line %" PRIu64 " is read as a header, which selects the columns: --header confirms that, and --format ls "
-	     "loads it as an entry", input->line);
 	return true;
 }
 
@@ -723,7 +713,6 @@ static bool check_header(const struct collection_input *input, struct bytes row)
 	return false;
 }
 
-/* A title above a table fills only its first column. */
 static void doubt_header(struct collection_input *input, struct bytes row)
 {
 	struct csv_fields fields = {.rest = row, .separator = input->form == FORM_CSV ? input->csv.separator : '\t'};
@@ -733,9 +722,12 @@ static void doubt_header(struct collection_input *input, struct bytes row)
 	while (csv_next_field(&fields, &text))
 		names += text.size > 0;
 	buffer_fini(&text);
-	if (names < input->csv.columns || (is_alone(input) && text_starts_with(row, "#")))
+	if (names < input->csv.columns)
 		tell(input, DOUBT_NAMES,
 			"is skipped as the header but lacks a column name: if it is a title, the header is loaded as an entry");
+	else if (is_alone(input) && input->form != FORM_CSV && (names > 1 || text_has(row, ',') || text_has(row, ';')))
+		tell(input, DOUBT_NAMES,
+			"is a header with separators, but each line is loaded whole; --format csv reads cells");
 }
 
 /* Skips what is no entry: the name of the separator, empty rows and the header. */
@@ -747,10 +739,8 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 	if (input->format.kind == INPUT_DETECT && !input->csv.separator && !input->has_rows &&
 		memmem(row.data, row.size, "\"\t", 2))
 		input->form = FORM_COLUMNS;
-	if (input->form == FORM_COLUMNS && !input->has_rows && has_tab_header(input, row)) {
-		input->form = FORM_CSV;
-		input->csv.separator = '\t';
-	}
+	if (input->form == FORM_COLUMNS && !input->has_rows && input->format.kind == INPUT_DETECT && !choose_tabs(input, row))
+		return ROW_BAD;
 	if (input->form == FORM_CSV) {
 		if (!input->has_rows && names_separator(row)) {
 			input->csv.separator = input->format.separator ? input->format.separator : (char)row.data[row.size - 1];
@@ -814,21 +804,18 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 			return status;
 		input->line = text_in_line(text_feed_text(input->text));
 		if (record.size > LINE_MAX_BYTES) {
-			begin_entries(input, record, part);
+			(void)begin_entries(input, record, part);
 			continue;
 		}
-		bool is_declared = input->format.has_header || input->format.kind == INPUT_CSV ||
-			text_feed_is_table(input->text);
-
-		if (is_declared && input->form == FORM_OPEN && input->format.kind != INPUT_LS && text_has(record, '\r') &&
+		if (input->form == FORM_OPEN && input->format.kind != INPUT_LS && text_has(record, '\r') &&
 			text_in_again_with_cr(text_feed_text(input->text)))
 			continue;
 		if (input->line == 1 && input->format.kind != INPUT_LS && backup_is_first_line(record)) {
 			report("entry", NULL, "the input is a backup file, not a list of entries; use 'mosaik backup restore'");
 			return FEED_BAD;
 		}
-		if (names_type(input, record) && !is_alone(input))
-			continue; /* it has no separator, so it cannot be an entry */
+		if (names_type(input, record))
+			continue;
 		if (input->form != FORM_JSON && is_nothing(input, record)) {
 			input->skipped = input->skipped > 0 ? input->skipped : input->line;
 			if (text_has(record, '\t'))
@@ -836,7 +823,8 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 			continue;
 		}
 		if (input->form == FORM_OPEN) {
-			begin_entries(input, record, part);
+			if (!begin_entries(input, record, part))
+				return FEED_BAD;
 			continue;
 		}
 		step = input->form == FORM_JSON ? ROW_TAKE : prepare_row(input, record);

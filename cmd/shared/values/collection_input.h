@@ -7,8 +7,8 @@
  *      a,17                        CSV, with commas or semicolons
  *      a                           a line alone, where an entry has one part; or all of them as ["a","b"]
  *
- * Unless the options name the format, the first line decides. A line that could mean two things is refused if one reading
- * would drop data or misread what `ls` or `dump` prints. Otherwise it is taken as `ls` would have printed it, with one warning.
+ * Unless the options name the format, the first row and its line end decide, once. A line that could mean two things is
+ * refused if one reading would drop data or misread what `ls` or `dump` prints.
  */
 #ifndef CMD_COLLECTION_INPUT_H
 #define CMD_COLLECTION_INPUT_H
@@ -25,6 +25,7 @@ struct collection_input_options {
 	struct input_format format;
 	bool has_keys; /* keys alone, not entries */
 	bool has_nul;  /* each of them ends with NUL, and no byte means anything else */
+	bool keeps_first; /* the store ignores a row whose key it has */
 };
 struct collection_input *collection_input_open(const struct collection_input_options *options);
 void collection_input_close(struct collection_input *input); /* the loop must run once more; NULL is fine */

@@ -45,6 +45,21 @@ struct bytes field_take(enum values_quotes quotes, struct bytes *line)
 	return field;
 }
 
+bool field_has_quoted_text(const struct collection_shape *shape, struct bytes line)
+{
+	if (!text_has(line, '"'))
+		return false;
+	for (unsigned i = 0; i < PARTS; i++) {
+		if (!collection_has(shape->kind, (enum part)i))
+			continue;
+		struct bytes field = text_take(&line, "\t");
+
+		if ((shape->type[i] == TYPE_BYTES || shape->type[i] == TYPE_STR) && quoted_size(field) > 0)
+			return true;
+	}
+	return false;
+}
+
 enum error field_read(const struct input_field *field, struct buffer *text, char problem[VALUES_PROBLEM_SIZE])
 {
 	bool has_quotes = field->quotes == VALUES_QUOTES_GO;
@@ -92,17 +107,13 @@ bool field_is_quoted(struct bytes text)
 	return closing && text.size > 1 && text_ends_with(text, closing);
 }
 
-/* A doubled backslash is a deliberate escape, except at the start of a field, as in \\server. */
-static bool may_have_path(struct bytes line)
+/* A doubled backslash does not count: it is the remedy that the warning names. */
+static bool has_escape(struct bytes line)
 {
-	if (line.size == 0 || !memchr(line.data, '\\', line.size))
-		return false;
-	for (size_t i = 0; i + 1 < line.size; i++) {
-		if (line.data[i] != '\\')
-			continue;
-		if (line.data[i + 1] != '\\' || i == 0 || line.data[i - 1] == '\t' || line.data[i - 1] == ' ')
+	while (text_has(line, '\\')) {
+		text_take(&line, "\\");
+		if (!text_skip(&line, "\\"))
 			return true;
-		i++;
 	}
 	return false;
 }
@@ -123,9 +134,8 @@ static bool has_control(struct bytes line)
 
 unsigned field_doubts_of_line(struct bytes line)
 {
-	return (may_have_path(line) ? FIELD_ESCAPE : 0) | (has_control(line) ? FIELD_CONTROL : 0) |
-		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING) | (text_starts_with(line, "# ") ? FIELD_SYNTAX : 0) |
-		(text_starts_with(line, "{\\rtf") ? FIELD_RTF : 0);
+	return (has_escape(line) ? FIELD_ESCAPE : 0) | (has_control(line) ? FIELD_CONTROL : 0) |
+		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING);
 }
 
 /* Also finds a no-break space, and the byte-order mark of a second file that was appended to the first. */
@@ -146,34 +156,12 @@ unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text)
 	return (field_is_quoted(text) ? FIELD_QUOTES : 0) | (part != PART_VALUE && has_blank_end(text) ? FIELD_BLANKS : 0);
 }
 
-/* Google Sheets and editors add no quotes between TABs. Other programs quote every field, or those that need it. */
-unsigned field_doubts_of_quotes(const struct collection_shape *shape, struct bytes line)
-{
-	bool has_needless = false, has_plain = !text_has(line, '\t');
-
-	if (!text_has(line, '"') || shape->type[PART_KEY] == TYPE_JSON || shape->type[PART_VALUE] == TYPE_JSON)
-		return 0;
-	do {
-		struct bytes field = field_take(VALUES_QUOTES_GO, &line);
-		bool is_quoted = text_skip(&field, "\"") && text_ends_with(field, "\"");
-
-		text_take(&field, "\"\t\n");
-		has_needless |= is_quoted && field.size == 0;
-		has_plain |= !is_quoted;
-	} while (text_skip(&line, "\t"));
-	return has_needless && has_plain ? FIELD_UNQUOTED : 0;
-}
-
 unsigned field_doubts_of_whole(struct text_feed *feed, enum type type, struct bytes line)
 {
-	bool has_cells = text_in_is_foreign(text_feed_text(feed)) && !text_starts_with(line, "{") &&
-		(text_has(line, ',') || text_has(line, ';') || text_has(line, '\t'));
-
 	if (type != TYPE_BYTES && type != TYPE_STR)
 		return 0;
 	return (quoted_size(line) > line.size ? FIELD_OPEN_QUOTE : 0) |
-		(text_in_is_foreign(text_feed_text(feed)) && text_in_line(text_feed_text(feed)) == 1 ? FIELD_HEADER : 0) |
-		(has_cells || text_is(line, "[") || text_is(line, "{") || text_feed_is_table(feed) ? FIELD_ROW : 0);
+		(text_in_is_foreign(text_feed_text(feed)) && text_in_line(text_feed_text(feed)) == 1 ? FIELD_HEADER : 0);
 }
 
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
@@ -188,13 +176,9 @@ void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
 		{FIELD_BLANKS, "has a key that begins or ends with whitespace: the whitespace is part of the key"},
 		{FIELD_EMPTY_KEY, "has an empty key: it is used like any other key"},
 		{FIELD_QUOTES, "has a field in quotes: the quotes are part of the data"},
-		{FIELD_UNQUOTED, "has quotes that are removed; for load, --separator tab confirms, and --format ls keeps them"},
 		{FIELD_OPEN_QUOTE, "has a quote that is not closed: it is part of the data"},
-		{FIELD_SYNTAX, "has a word that looks like an option or a comment: it is used as a key or value"},
-		{FIELD_ROW, "looks like a row of a table or a part of JSON, but each line is used whole"},
 		{FIELD_HEADER,
 			"is used like the others: if it is the header of a spreadsheet, pipe the file through 'tail -n +2'"},
-		{FIELD_RTF, "begins an RTF document, whose markup is used as data; save the file as plain text"},
 		{FIELD_PADDING, "has an extra TAB: the empty word is used as a key or value"}};
 
 	doubts &= ~*warned;

@@ -19,6 +19,8 @@ struct input_field {
 
 /* Returns the next raw field and removes it from *line, but not the tab after it. */
 struct bytes field_take(enum values_quotes quotes, struct bytes *line);
+/* Returns whether a spreadsheet would read a column of type bytes or str as quoted. */
+bool field_has_quoted_text(const struct collection_shape *shape, struct bytes line);
 /* Appends the text without quotes or escapes. ERROR_MALFORMED: an invalid or ambiguous backslash. */
 MUST_CHECK enum error field_read(const struct input_field *field, struct buffer *text, char problem[VALUES_PROBLEM_SIZE]);
 
@@ -33,19 +35,14 @@ enum field_doubt {
 	FIELD_BLANKS = 8,
 	FIELD_QUOTES = 16,
 	FIELD_OPEN_QUOTE = 32,
-	FIELD_SYNTAX = 64, /* it looks like an option or a comment */
-	FIELD_PADDING = 128,
-	FIELD_EMPTY_KEY = 256,
-	FIELD_UNQUOTED = 512,
-	FIELD_ROW = 1024,
-	FIELD_HEADER = 2048,
-	FIELD_RTF = 4096
+	FIELD_PADDING = 64,
+	FIELD_EMPTY_KEY = 128,
+	FIELD_HEADER = 256
 };
 
 /* These return a bit mask of enum field_doubt: for a raw line, and for the result of field_read. */
 unsigned field_doubts_of_line(struct bytes line);
 unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text);
-unsigned field_doubts_of_quotes(const struct collection_shape *shape, struct bytes line); /* read with VALUES_QUOTES_GO */
 unsigned field_doubts_of_whole(struct text_feed *feed, enum type type, struct bytes line); /* one key or job, never a row */
 /* Prints a warning for each doubt that is not in the mask *warned, and adds it. */
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned);

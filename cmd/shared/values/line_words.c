@@ -53,7 +53,6 @@ bool line_words_split(struct line_words *words, struct bytes line)
 	text_span(&line, " \t");
 	words->has_tabs = line.size > 0 && has_separating_tab(line);
 	words->doubts = field_doubts_of_line(line) & ~(unsigned)FIELD_ESCAPE;
-	words->doubts |= is_from_spreadsheet(words) ? field_doubts_of_quotes(words->shape, line) : 0;
 	for (words->count = 0; line.size > 0 && words->count < LINE_WORDS_MAX; words->count++) {
 		if (words->has_tabs && words->count > 0)
 			line = bytes_of(line.data + 1, line.size - 1);
@@ -89,15 +88,12 @@ void line_words_trim(struct line_words *words, size_t needed, bool repeats)
 		words->doubts |= words->word[n].size == 0 ? FIELD_PADDING : 0;
 }
 
-static unsigned doubts_of_word(const struct line_words *words, enum part part, struct bytes raw)
+/* Between spaces, such a word is refused as a key, and before another value. `del a # old` would delete three keys. */
+static bool is_reserved(enum part part, struct bytes raw)
 {
-	if (raw.size > 0 && raw.data[0] == '"' && !memchr(raw.data + 1, '"', raw.size - 1))
-		return FIELD_OPEN_QUOTE;
-	if (raw.size > 2 && memcmp(raw.data, "--", 2) == 0 && isalpha(raw.data[2]))
-		return FIELD_SYNTAX;
-	if (!words->has_tabs && part == PART_KEY && (text_starts_with(raw, "#") || text_is(raw, "//") || text_is(raw, ";")))
-		return FIELD_SYNTAX;
-	return !words->has_tabs && (text_is(raw, "#") || text_is(raw, "--")) ? FIELD_SYNTAX : 0;
+	if (text_is(raw, "#") || text_is(raw, "--") || (text_starts_with(raw, "--") && isalpha(raw.data[2])))
+		return true;
+	return part == PART_KEY && (text_starts_with(raw, "#") || text_is(raw, "//") || text_is(raw, ";"));
 }
 
 bool line_words_read(struct line_words *words, size_t n, enum part part, struct buffer *text)
@@ -117,13 +113,15 @@ bool line_words_read(struct line_words *words, size_t n, enum part part, struct 
 	read = bytes_of(text->data + start, text->size - start - 1);
 	if (memchr(read.data, '\0', read.size))
 		return line_words_refuse(words, n, "contains a NUL byte; store such data with load");
-	doubts = field_doubts_of_text(part, field.type, read) | doubts_of_word(words, part, field.raw);
+	doubts = field_doubts_of_text(part, field.type, read);
+	if (text_starts_with(field.raw, "\"") && !memchr(field.raw.data + 1, '"', field.raw.size - 1))
+		doubts |= FIELD_OPEN_QUOTE;
 	if (field.quotes == VALUES_QUOTES_STAY && read.size != field.raw.size)
 		doubts |= field_doubts_of_line(field.raw) & FIELD_ESCAPE;
 	if ((doubts & FIELD_QUOTES) && part != PART_VALUE && !words->has_tabs)
 		return line_words_refuse(words, n, "is in quotes: the " QUOTES_ADVICE);
-	/* It would become a key, or make a value of each word after it. */
-	if ((doubts & FIELD_SYNTAX) && !words->has_tabs && (part == PART_KEY || (part == PART_VALUE && n + 1 < words->count)))
+	if (!words->has_tabs && is_reserved(part, field.raw) &&
+		(part == PART_KEY || (part == PART_VALUE && n + 1 < words->count)))
 		return line_words_refuse(words, n,
 			"looks like an option or a comment: if it is data, separate the words with TABs");
 	words->doubts |= doubts;

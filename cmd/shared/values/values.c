@@ -12,6 +12,7 @@
 #include "core/base/base64.h"
 #include "core/base/check.h"
 #include "core/base/text.h"
+#include "core/wire/json_scan.h"
 #include "cmd/shared/formats/jsontext.h"
 #include "stores/values/document.h"
 #include "stores/collections/result.h"
@@ -55,26 +56,38 @@ struct bytes values_shown(enum part part, enum type type, struct bytes stored, s
 	return buffer_bytes(room);
 }
 
-static void escape(struct bytes text, struct buffer *out)
+/* Returns the size of a prefix that needs no escape. Stored JSON has no control characters, but many quotes. */
+static size_t plain_size(enum type type, struct bytes text)
 {
-	static const char special[] = "\\\t\n\r", letter[] = "\\tnr";
+	if (type != TYPE_JSON)
+		return json_plain_size(text);
+	const uint8_t *backslash = memchr(text.data, '\\', text.size);
+
+	return backslash ? (size_t)(backslash - text.data) : text.size;
+}
+
+static void escape(enum type type, struct bytes text, struct buffer *out)
+{
+	static const char letter[] = {['\0'] = '0', ['\t'] = 't', ['\n'] = 'n', ['\r'] = 'r', ['\\'] = '\\'};
+	size_t start = 0;
 
 	for (size_t i = 0; i < text.size; i++) {
-		const char *found = text.data[i] != '\0' ? strchr(special, text.data[i]) : NULL;
-		char pair[2] = {'\\', found ? letter[found - special] : '0'};
-
-		if (found || text.data[i] == '\0')
-			buffer_append(out, bytes_of(pair, sizeof pair));
-		else
-			buffer_append(out, bytes_of(&text.data[i], 1));
+		i += plain_size(type, bytes_of(text.data + i, text.size - i));
+		if (i == text.size || !letter[text.data[i]])
+			continue;
+		buffer_append(out, bytes_of(text.data + start, i - start));
+		memcpy(buffer_extend(out, 2), (char[]){'\\', letter[text.data[i]]}, 2);
+		start = i + 1;
 	}
+	if (start < text.size)
+		buffer_append(out, bytes_of(text.data + start, text.size - start));
 }
 
 void values_field(enum type type, struct bytes stored, struct buffer *out)
 {
 	ASSERT(type_holds(type, stored));
 	if (type_size(type) == 0)
-		escape(stored, out);
+		escape(type, stored, out);
 	else
 		type_print(type, stored, out);
 }

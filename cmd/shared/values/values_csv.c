@@ -46,15 +46,22 @@ static struct row_width measure(const struct values_csv *csv, struct bytes row)
 	return width;
 }
 
+/* Spreadsheets pad their rows with these separators. Any other one is data where it is surplus, as in SALT=YQ==. */
+static bool may_be_padded(const struct values_csv *csv)
+{
+	return strchr(",;\t", csv->separator) != NULL;
+}
+
 bool values_csv_is_empty(const struct values_csv *csv, struct bytes row)
 {
 	struct bytes rest = row;
 
 	text_span(&rest, (const char[]){' ', csv->separator, '\0'});
-	if (!text_starts_with(rest, "\""))
-		return rest.size == 0;
+	if (rest.size > 0 && !text_starts_with(rest, "\""))
+		return false;
 	struct row_width width = measure(csv, row);
-	return width.filled == 0 && !width.is_broken;
+	return (rest.size == 0 || width.filled == 0) && !width.is_broken &&
+		(may_be_padded(csv) || width.columns <= csv->columns);
 }
 
 /* ---- the header ---- */
@@ -144,7 +151,7 @@ static enum error check_width(const struct values_csv *csv, struct bytes row, ch
 	if (width.is_broken)
 		snprintf(problem, VALUES_PROBLEM_SIZE,
 			"column %zu has text after its closing quote (a quote inside CSV quotes is \"\")", width.columns + 1);
-	else if (width.columns < needed || width.filled > csv->columns)
+	else if (width.columns < needed || (may_be_padded(csv) ? width.filled : width.columns) > csv->columns)
 		snprintf(problem, VALUES_PROBLEM_SIZE, "it has %zu CSV column%s separated by '%c', not %zu", width.columns,
 			width.columns == 1 ? "" : "s", csv->separator, csv->columns);
 	else

@@ -2,7 +2,7 @@
  * values_csv.h - reads the entries of a store from the rows of a CSV file.
  *
  * The columns are in the order of the parts (priority, key, value), unless a header names all parts. Backslashes are ordinary
- * characters. Empty columns after the last one are ignored.
+ * characters. Empty columns after the last one are ignored, if the separator is a comma, semicolon or tab.
  */
 #ifndef CMD_VALUES_CSV_H
 #define CMD_VALUES_CSV_H

@@ -183,8 +183,8 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 const char *verb_problem_word(const struct verb_call *call);   /* the error word for that problem */
 /* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
-/* Returns the message if a list in this form cannot print the entry exactly, or NULL. */
-const char *verb_why_unlisted(const struct verb_call *call, const struct bytes part[PARTS]);
+/* Returns the message if a list in this form cannot print the entry exactly, or NULL. index: 0 for the first entry. */
+const char *verb_why_unlisted(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS]);
 /* Appends a key as `add` prints it. Only call->shape and call->options are used. */
 void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buffer *output);
 /* Appends a number as `len` prints it. Only call->options is used. */

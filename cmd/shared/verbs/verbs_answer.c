@@ -13,6 +13,7 @@
 #include "cmd/shared/verbs/collection_value.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
+#include "core/base/encoding.h"
 #include "stores/entries/entry_line.h"
 #include "stores/collections/sequence.h"
 
@@ -146,32 +147,41 @@ static unsigned stored_mask(enum collection_kind kind)
 	return mask;
 }
 
-/* A list with one column, or with -0, has no escapes, so `load`, `add -` and `del -` would misread some entries. */
-static const char *why_unlisted(const struct verb_call *call, unsigned mask, const struct bytes part[PARTS])
+/*
+ * A list with one column, or with -0, has no escapes, so `load`, `add -` and `del -` would misread some entries.
+ * They also take a byte-order mark at the start of any list for its encoding.
+ */
+static const char *why_unlisted(const struct verb_call *call, unsigned mask, uint64_t index, const struct bytes part[PARTS])
 {
 	static const char *const reasons[] = {
 		[LINE_HAS_NUL] = "an entry contains a NUL, so the list is incomplete; print it with -j",
 		[LINE_HAS_BREAK] = "an entry contains a line break, so the list is incomplete; print it with -0 or -j",
 		[LINE_HAS_MARK] = "an entry starts with a byte-order mark, so the list is incomplete; print it with -0 or -j",
-		[LINE_IS_ENTRY] = "an entry looks like a line of dump, so the list is incomplete; print it with -0 or -j"};
+		[LINE_IS_ENTRY] = "an entry is also a valid line of dump, so the list is incomplete; print it with -0 or -j"};
 	struct columns columns = shown_columns(call, mask);
 	enum verb_form form = call->options->form;
 	enum line_flaw flaw = LINE_IS_CLEAR;
+	bool has_escapes = form == VERB_TEXT && columns.count > 1;
 
-	if (form != VERB_NUL && (form != VERB_TEXT || columns.count != 1))
+	if ((form != VERB_NUL && form != VERB_TEXT) || (has_escapes && index > 0))
 		return NULL;
-	for (size_t i = 0; i < columns.count && flaw == LINE_IS_CLEAR; i++) {
+	for (size_t i = 0; i < (has_escapes ? 1 : columns.count) && flaw == LINE_IS_CLEAR; i++) {
 		size_t column = columns.one[i];
 
-		if (column < PARTS && (mask & MASK(column)) != 0)
-			flaw = entry_line_check_listed(call->shape->type[column], part[column], form == VERB_NUL ? '\0' : '\n');
+		if (column >= PARTS || (mask & MASK(column)) == 0)
+			continue;
+		if (!has_escapes)
+			flaw = entry_line_check_listed(call->shape->kind, call->shape->type[column], part[column],
+				form == VERB_NUL ? '\0' : '\n');
+		else if (type_size(call->shape->type[column]) == 0 && encoding_has_mark(part[column]))
+			flaw = LINE_HAS_MARK;
 	}
 	return reasons[flaw];
 }
 
-const char *verb_why_unlisted(const struct verb_call *call, const struct bytes part[PARTS])
+const char *verb_why_unlisted(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS])
 {
-	return why_unlisted(call, stored_mask(call->shape->kind), part);
+	return why_unlisted(call, stored_mask(call->shape->kind), index, part);
 }
 
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output)
@@ -239,7 +249,7 @@ static void show_listed(void *self, uint64_t index, const struct bytes part[PART
 {
 	const struct page_printer *printer = self;
 	struct shown shown = {.mask = printer->mask, .index = index, .revision = printer->call->pages.revision};
-	const char *refusal = why_unlisted(printer->call, printer->mask, part);
+	const char *refusal = why_unlisted(printer->call, printer->mask, index, part);
 
 	memcpy(shown.part, part, sizeof shown.part);
 	if (refusal)

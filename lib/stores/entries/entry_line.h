@@ -16,22 +16,19 @@ enum line_flaw {
 	LINE_HAS_NUL, /* it may be the output of -0 */
 	LINE_HAS_BREAK,
 	LINE_HAS_MARK, /* it starts with a byte-order mark, which a reader would remove */
-	LINE_IS_ENTRY /* it has the form in which `ls` or `dump` prints a whole entry */
+	LINE_IS_ENTRY /* `ls` or `dump` could have printed it as a whole entry of this store */
 };
 
 /* For a line of input that is not read as JSON. */
 enum line_flaw entry_line_check(const struct collection_shape *store, enum line_content content, struct bytes line);
 
-/* Returns whether a JSON value and a tab start the line. `ls` prints a key like that, and `dump` prints no tab. */
-bool entry_line_has_json_column(struct bytes line);
+/* Returns whether the text starts with an entry that has the member "mosaik", which `dump` adds to a single part. */
+bool entry_line_is_dumped(enum collection_kind kind, struct bytes text);
 
-/*
- * For the first JSON value of an input without a declared format, where an entry has only one part, of this type.
- * Returns whether `ls` could have printed the same input. is_whole_line: the value is no element of an array, and has one line.
- */
-bool entry_line_is_ambiguous(enum type type, struct bytes json, bool is_whole_line);
+/* Returns whether a list of text entries could consist of these lines. Those of a set are sorted. */
+bool entry_line_may_be_listed(enum collection_kind kind, struct bytes text);
 
 /* For a stored field that a list prints without escapes, followed by `end`, which is LF or NUL. */
-enum line_flaw entry_line_check_listed(enum type type, struct bytes stored, char end);
+enum line_flaw entry_line_check_listed(enum collection_kind kind, enum type type, struct bytes stored, char end);
 
 #endif

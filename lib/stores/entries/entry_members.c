@@ -35,16 +35,29 @@ static const struct bytes names[ENTRY_MEMBERS] = {
 	[MEMBER_VALID_MS] = NAME("valid_ms"),
 };
 
+/* Returns ENTRY_MEMBERS for any other name. */
+static size_t member_named(struct bytes name)
+{
+	size_t member = 0;
+
+	while (member < ENTRY_MEMBERS && (name.size != names[member].size || !bytes_equal(name, names[member])))
+		member++;
+	return member;
+}
+
+bool entry_members_is_known(struct bytes name)
+{
+	return member_named(name) < ENTRY_MEMBERS;
+}
+
 void entry_members_find(struct bytes object, struct entry_members *out)
 {
 	struct bytes name, value;
 
 	*out = (struct entry_members){0};
 	while (document_next_member(&object, &name, &value)) {
-		size_t member = 0;
+		size_t member = member_named(name);
 
-		while (member < ENTRY_MEMBERS && !bytes_equal(name, names[member]))
-			member++;
 		if (member < ENTRY_MEMBERS)
 			out->value[member] = value;
 		else if (!out->foreign.data)

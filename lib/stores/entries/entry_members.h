@@ -41,7 +41,8 @@ struct entry_members {
 	struct bytes foreign; /* the name of the first other member; data is NULL if there is none */
 };
 
-/* object: in the stored form of values/document.h. */
+bool entry_members_is_known(struct bytes name); /* some kind of store prints it */
+/* object: JSON. A name with an escape is foreign; the stored form of values/document.h has no needless ones. */
 void entry_members_find(struct bytes object, struct entry_members *out);
 bool entry_members_have(const struct entry_members *members, enum part part); /* as text or in base64 */
 /* Returns the name of a member that a store of this kind would drop. Its data is NULL if there is none. */

@@ -34,12 +34,10 @@ same() {
 	sed 's/$/\r/' array.json | iconv -f UTF-8 -t UTF-16 >little.json
 	same clean blank columns ./*.json
 	options=--separator=tab same mark crlf cr little big quotes
-	first='mosaik-map: warning: the first row is loaded as an entry: use --header to skip it, or --separator tab to confirm'
-	second='mosaik-map: warning: line 2 has quotes that are removed; for load, --separator tab confirms, and --format ls keeps them'
-	warning=$first same mark crlf cr little big
-	warning=$first$'\n'$second same quotes
+	warning='mosaik-map: warning: line 1 is loaded as an entry: use --header to skip it, or --separator tab to confirm' \
+		same mark crlf cr little big quotes
 	printf 'Key\tValue\na\tb\n' | mosaik-map load m 2>said
-	grep -q 'line 1 looks like a header' said
+	grep -q 'line 1 has the names of the columns' said
 	printf 'a\t\nb\t\n' | mosaik-map load m 2>said
 	[ ! -s said ]
 	printf 'a\t"one\ntwo ""2"""\r\n' >wanted.txt
@@ -51,16 +49,16 @@ same() {
 	replicas map m a -- -T str:str
 	printf 'earth\t1\nmars\t2\n' >wanted
 	for header in 'body\tmoons' 'Planet\t2024' '1\t2'; do
-		printf '%b\n' "$header" | cat - wanted >sheet.tsv
-		sed 's/$/\r/' sheet.tsv >sheet.crlf
-		sed '1s/^/\xef\xbb\xbf/' sheet.tsv >sheet.bom
-		iconv -t UTF-16 sheet.tsv >sheet.wide
-		tr '\t' , <sheet.tsv >sheet.commas
+		printf '%b\n' "$header" | cat - wanted >plain
+		sed 's/$/\r/' plain >sheet.crlf
+		sed '1s/^/\xef\xbb\xbf/' plain >sheet.bom
+		iconv -t UTF-16 plain >sheet.wide
+		tr '\t' , <plain >sheet.commas
 		for sheet in sheet.*; do
 			run -0 mosaik-map load m <"$sheet"
 			[[ $output == *'loaded as an entry: use --header'* && ${#lines[@]} == 1 ]]
 		done
-		options=--header same sheet.*
+		options=--header same plain sheet.*
 	done
 }
 
@@ -103,7 +101,7 @@ same() {
 	[ -z "$output" ]
 	mosaik-pqueue ls q | cmp - rows
 	run -0 mosaik-pqueue load q --replace < <(printf 'urgency\tjob\ttext\r\n' | cat - rows)
-	[[ $output == *'the first row is loaded as an entry: use --header'* ]]
+	[[ $output == *'line 1 is loaded as an entry: use --header'* ]]
 }
 
 @test "load: what is refused is named with line and cause, and shown without control characters" {
@@ -141,19 +139,17 @@ same() {
 	[ "$(mosaik-vec len v)" = 4 ]
 }
 
-@test "keys on stdin: from Windows, with blank lines, but not as a JSON array" {
+@test "keys on stdin: from Windows, with blank lines, and as a JSON array that is no list" {
 	replicas set s a -- -T str
 	printf '\xef\xbb\xbfa\r\nb c\r\n\r\n' | mosaik-set add s -
-	for array in '["d", "[e]"]' $'[\n  "f"\n]'; do
-		run -65 mosaik-set add s - <<<"$array"
-		[[ $output == *'two ways'*"jq -r '.[]'"* ]]
-		jq -r '.[]' <<<"$array" | mosaik-set add s -
-	done
+	run -65 mosaik-set add s - <<<'["d", "[e]"]'
+	[[ $output == *'two ways'*"jq -r '.[]'"* ]]
+	mosaik-set add s - <<<$'[\n  "d",\n  "[e]"\n]'
+	jq -n '["f"]' | mosaik-set load s
 	printf '["g"]\n[h]\n' | mosaik-set add s -
 	[ "$(mosaik-set ls s)" = $'["g"]\n[e]\n[h]\na\nb c\nd\nf' ]
-	printf '["i","j",]\n' | mosaik-set add s - 2>said
-	grep -q 'line 1 looks like a JSON array' said
-	mosaik-set rm s '["i","j",]'
+	printf '["i",\n"j",]\n' | mosaik-set add s - 2>said
+	grep -q 'line 1 is read as text, because the input is not one JSON array' said
 	mosaik-set ls s | mosaik-set rm s -
 	[ "$(mosaik-set len s)" = 0 ]
 	printf '{"a":1}\n{"b":2}\n' | tee objects | mosaik-set add s -

@@ -31,6 +31,8 @@ refuses() {
 	loads 'name\tage\nb\t4\n' $'b\t4' --header
 	loads 'Value\tKey\n4\tb\n' $'b\t4'
 	loads '"two\nlines",1\n' $'two\\nlines\t1' --format csv
+	refuses 'a=1\nb=2==\n' "4 CSV columns separated by '=', not 2: line 2" --separator =
+	refuses '==\n' "3 CSV columns" --separator =
 	refuses 'name,age\nb,4\n' 'use --header'
 	refuses 'a,1,2\n' "it has 3 CSV columns separated by ',', not 2"
 	refuses 'a,1\nb;2\n' "separated by ',', not 2: line 2" -q
@@ -57,15 +59,14 @@ refuses() {
 	replicas map m a
 	{ printf 'bolt\tM8\r\npipe\t"12 inch\r\n' && seq -f $'part%g\tsome value\r' 200000; } >table
 	run -65 timeout "$(scaled 20)" mosaik-map load m <table
-	[[ ${lines[0]} = *"the first row is loaded"* && ${lines[1]} = *"line 2: a quote opens a field and is never closed" ]]
+	[[ ${lines[0]} = *"line 1 is loaded"* && ${lines[1]} = *"line 2: a quote opens a field and is never closed" ]]
 	refuses 'a,"12 inch\nb,"x"\n' 'the next quote, in a later line, does not end it'
 	run -0 mosaik-map load m < <(printf 'a\t"12 inch\r\nb\t6"\r\n')
-	[[ $output = *"line 1 has a quoted field with lines that look like rows"* ]]
-	run -0 mosaik-map load m < <(printf 'a,"x\ty"\n')
-	[[ $output = *"line 1 looks like CSV with a TAB in quotes"* ]]
+	[[ $output = *"line 1 has a quoted field that spans several lines"* ]]
+	refuses 'a,"x\ty"\n' 'line 1 can be read in two ways'
 	replicas set s b
 	run -0 mosaik-set load s < <(printf '"12 inch\r\n6"\r\n')
-	[[ $output = *"line 1 has a quoted field with lines that look like rows"* ]]
+	[[ $output = *"line 1 has a quoted field that spans several lines"* ]]
 	loads 'a\t"12 inch\r\nb\t6"\r\n' $'a\t"12 inch\nb\t6"' --format ls
 }
 
@@ -122,9 +123,11 @@ round_trips() {
 @test "ls fails at a value that load would take for a line of dump" {
 	replicas vec v a -- -T json
 	round_trips vec v '{"mosaik":null,"value":21}'
+	mosaik-vec push v '{"key":21,"mosaik":{}}'
+	mosaik-vec ls v
 	mosaik-vec push v '{"value":21,"mosaik":{}}'
 	run -65 mosaik-vec ls v
-	[[ $output = *'looks like a line of dump'* ]]
+	[[ $output = *'is also a valid line of dump'* ]]
 }
 
 @test "lines and lists with NUL are not taken for each other" {
@@ -176,11 +179,10 @@ warns() {
 
 @test "load names the headers and escapes that change what it stores" {
 	replicas map m a
-	warns load 'value\tkey\n1\ta\n' 'read as a header' $'a\t1'
+	refuses 'value\tkey\n1\ta\n' 'two ways: use --header'
+	loads 'value\tkey\n1\ta\n' $'a\t1' --header
 	loads 'value\tkey\n' $'value\tkey' --format ls
-	warns load 'key,value\na,1\nkey,value\n' 'line 3 looks like a header' $'a\t1\nkey\tvalue'
 	warns load 'a\tD:\\\x74mp\n' 'read as an escape' $'a\tD:\\tmp'
-	warns load 'a\t"x, y"\n' 'field in quotes' $'a\t"x, y"'
 }
 
 @test "load refuses the columns and members that it would drop or misread" {
@@ -254,33 +256,46 @@ warns() {
 	[ "$(mosaik-map len m)" = 2 ]
 }
 
-@test "load names a skipped row of whitespace, and --format ls loads it" {
+@test "load skips a row of whitespace, unless ls could have printed it" {
 	replicas map m a
-	for rows in 'a\t1\n\t\n \t \n' 'key,value\n,\n , \n'; do
-		run -0 mosaik-map load m < <(printf '%b' "$rows")
-		[[ $output == *'line 3 has only whitespace and is skipped' ]]
-	done
+	run -0 mosaik-map load m <<<$'key,value\n,\n , '
+	[[ $output == *'line 3 has only whitespace and is skipped' ]]
+	refuses 'a\t1\n\t\n \t \n' 'only whitespace (remove it, or use --format ls to load it): line 3'
 	printf 'a\t1\n \t \n' | mosaik-map load m --format ls
 	[ "$(mosaik-map get m ' ')" = ' ' ]
 }
 
-@test "load warns if it removes quotes that may belong to a cell" {
+@test "the first row and its line end decide whether quotes are a spreadsheet's" {
 	replicas map m a
-	for header in 'key\tvalue' 'Name\tText'; do
-		printf '%b\r\na\t"Hi"\r\n' "$header" >sheet.tsv
-		run -0 mosaik-map load m --header <sheet.tsv
-		[[ $output == *'line 2 has quotes that are removed'* ]]
-		run -0 mosaik-map load m --header --format ls <sheet.tsv
-		[ "$output$(mosaik-map ls m)" = $'a\t"Hi"' ]
-		run -0 mosaik-map load m --header --separator tab <sheet.tsv
-		[ "$output$(mosaik-map ls m)" = $'a\tHi' ]
+	for header in 'key\tvalue\r' 'Name\tText\r' '"Name"\t"Text"'; do
+		loads "$header"'\na\t"Hi"\nb\t"5"" nail"\r\n' $'a\tHi\nb\t5" nail' --header
 	done
-	run -0 mosaik-map load m --header <<<$'Name\tText\r\n"a"\t"1"\r\nb\t"5"" nail"\r'
-	[ "$output$(mosaik-map ls m)" = $'a\t1\nb\t5" nail' ]
-	run -0 mosaik-map txn m <<<$'put\tc\t"Hi"\r'
-	[[ $output == *'line 1 has quotes that are removed'* ]]
-	run -0 mosaik-map del m - <<<$'"c"\r'
-	[[ $output == *'line 1 has quotes that are removed'* ]]
+	loads 'Name\tText\r\na\t"Hi"\r\n' $'a\t"Hi"' --header --format ls
+	for rows in 'a\t"Hi"\n' 'a\t1\nb\t2\r\nc\t"Hi"\r\n' 'a\t"x\nb\ty"\n'; do
+		refuses "$rows" 'it has a text in quotes (use --format ls' -q
+	done
+	loads 'a\t"Hi"\n' $'a\tHi' --format csv --separator tab
+	loads 'a\t1\nb\t"x\ty"\n' $'a\t1\nb\tx\\ty'
+	loads 'a\t"Hi" and bye\n' $'a\t"Hi" and bye'
+	replicas map n b -- -T str:u64
+	mosaik-map load n <<<$'a\t1\nb\t"2"\nc\\\\d\t3'
+	[ "$(mosaik-map ls n)" = $'a\t1\nb\t2\nc\\\\d\t3' ]
+}
+
+@test "the name of a file changes nothing, and JSON may be indented" {
+	replicas map m a
+	printf 'body\tmoons\nearth\t1\n' >sheet.tsv
+	run -0 mosaik-map load m <sheet.tsv
+	[ "$output$(mosaik-map len m)" = 2 ]
+	loads '{6F96},2\n' $'{6F96}\t2' -q
+	loads '{6F96} x\t2\n' $'{6F96} x\t2'
+	loads '  {"key": "a",\n "value": "1"} {"key": "b", "value": "2"}\n' $'a\t1\nb\t2'
+	refuses '{"key":"a",\t"value":"1"}\n' 'two ways'
+	refuses "{'key':'a','value':'1'}\n" 'line 1'
+	replicas vec v b
+	mosaik-vec load v <<<'{6F96}'
+	run -0 mosaik-vec load v < <(mosaik-vec dump v | jq .)
+	[[ $output == *'line 1 begins a dump'* && $(mosaik-vec ls v) == $'{6F96}\n{6F96}' ]]
 }
 
 @test "load reads a table whose first cell has a line break" {
@@ -295,12 +310,8 @@ warns() {
 	done
 }
 
-@test "load warns of a comment, and of the byte-order mark of an appended file" {
+@test "load warns of the byte-order mark of an appended file" {
 	replicas vec v a
-	run -0 mosaik-vec load v <<<$'red\n# comment'
-	[[ $output == *'line 2'*comment* ]]
-	run -0 mosaik-vec load v --header <<<$'#TYPE Colour\nName\nred'
-	[[ $output == *'line 1 is skipped as the header but'* ]]
 	run -0 mosaik-vec load v <<<$'red\n\xef\xbb\xbfblue'
 	[[ $output == *'line 2 has control characters'* ]]
 }
@@ -311,9 +322,6 @@ warns() {
 	[ "$output$(mosaik-map ls m)" = $'a\t1' ]
 	mosaik-map load m <<<$'#TYPE x,3\r'
 	[ "$(mosaik-map get m '#TYPE x')" = 3 ]
-	printf '{6F96},2\r\n' >ids.csv
-	mosaik-map load m <ids.csv
-	[ "$(mosaik-map get m '{6F96}')" = 2 ]
 }
 
 @test "a first line like that of PowerShell is kept wherever it can be an entry" {
@@ -323,7 +331,6 @@ warns() {
 	for command in 'set add s -' 'set load s' 'vec load v'; do
 		read -ra words <<<"$command"
 		run -0 mosaik "${words[@]}" <<<$'#TYPE up gauge\r\nb\r'
-		[[ $output == *'line 1 has a word that looks like an option or a comment'* ]]
 		[ "$(mosaik "${words[0]}" ls "${words[2]}")" = $'#TYPE up gauge\nb' ]
 		mosaik "${words[0]}" clear "${words[2]}"
 	done
@@ -337,26 +344,17 @@ warns() {
 	[[ $output == *'line 2 has a field in quotes'* ]]
 	run -0 mosaik-pqueue add q 1 - <<<$'caf\xe9\r'
 	[[ $output == *'line 1 is not valid UTF-8'* ]]
-	run -0 mosaik-pqueue add q 1 - <<<$'[\n  "x"\n]'
-	[[ $output == *'line 1 looks like'*'a part of JSON'* ]]
 }
 
-@test "verbs that take whole lines warn of a table, and of a cell with a line break" {
+@test "verbs that take whole lines warn of a spreadsheet's first row, and of a cell with a line break" {
 	replicas pqueue q a
 	replicas set s b
-	printf 'Email\na@example.org\n' >users.csv
 	for command in 'pqueue add q 1 -' 'set add s -'; do
 		read -ra words <<<"$command"
 		run -0 mosaik "${words[@]}" <<<$'a\n"one\ntwo"'
 		[[ $output == *'line 2 has a quote that is not closed'* ]]
-		run -0 mosaik "${words[@]}" <users.csv
-		[[ $output == *'line 1 looks like a row of a table'* ]]
-		run -0 mosaik "${words[@]}" <<<$'a,\r'
-		[[ $output == *'line 1 looks like a row of a table'* ]]
 		run -0 mosaik "${words[@]}" <<<$'a\r\nb\r'
 		[[ $output == *'line 1 is used like the others'* && $output != *warning*warning* ]]
-		run -0 mosaik "${words[@]}" <<<'{\rtf1\ansi a}'
-		[[ $output == *'line 1 begins an RTF document'* ]]
 		run -0 mosaik "${words[@]}" <<<$'a\nb'
 		[[ $output != *warning* ]]
 	done
@@ -365,22 +363,15 @@ warns() {
 @test "load warns if it splits a row with semicolons at a comma" {
 	replicas map m a
 	run -0 mosaik-map load m --format csv <<<$'apple;1,5;kg\r'
-	[[ $output == *'line 1 is split at its comma'* ]]
+	[[ $output == *'line 1 has a TAB or semicolon that is read as text'* ]]
 }
 
-@test "a space after a comma, and a comment among keys, get a warning" {
+@test "a space after a comma gets a warning" {
 	replicas map m a
 	run -0 mosaik-map load m <<<$'key,value\na, "x"'
 	[[ $output == *'line 2 has a space after its separator'* ]]
 	run -0 mosaik-map load m <<<$'key,value\nb," x"'
 	[ "$output" = '' ]
-	replicas set s b
-	replicas pqueue q c
-	for add in 'set add s' 'pqueue add q 1'; do
-		# shellcheck disable=SC2086
-		run -0 mosaik $add - <<<$'# list\na'
-		[[ $output == *'line 1 has a word that looks like an option or a comment'* ]]
-	done
 }
 
 @test "a comment after the keys of a transaction is refused, and a TAB after a key gets a warning" {
@@ -397,10 +388,4 @@ warns() {
 	[[ $output != *warning* ]]
 	run mosaik-map del m - <<<'ann '
 	[[ $output == *'ends with whitespace'* ]]
-}
-
-@test "a JSON array that a spreadsheet has quoted gets a warning" {
-	replicas vec v a -- -T json
-	run -0 mosaik-vec load v <<<$'"[1,2]"\r'
-	[[ $output == *'line 1 has an array in quotes'* ]]
 }

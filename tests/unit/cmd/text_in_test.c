@@ -226,16 +226,21 @@ static void lines_are_joined(void **state)
 	text_in_free(text);
 }
 
-static void ends_of_others_are_seen_ahead(void **state)
+static void the_end_of_the_first_record_names_the_dialect(void **state)
 {
 	struct text_in *text = text_of("\"a\nb\"\r\nc\n");
 
 	(void)state;
 	assert_next(text, "\"a", 1);
 	assert_false(text_in_is_foreign(text));
-	assert_true(text_in_sees_crlf(text));
-	assert_next(text, "b\"", 2);
-	assert_false(text_in_sees_crlf(text));
+	text_in_join(text);
+	assert_next(text, "\"a\nb\"", 1);
+	assert_true(text_in_is_foreign(text));
+	text_in_free(text);
+	text = text_of("a\nb\r\n");
+	assert_next(text, "a", 1);
+	assert_next(text, "b", 2);
+	assert_false(text_in_is_foreign(text));
 	text_in_free(text);
 }
 
@@ -251,7 +256,7 @@ int main(void)
 		cmocka_unit_test(the_first_record_may_be_read_again),
 		cmocka_unit_test(a_long_line_may_be_read_again_as_json),
 		cmocka_unit_test(lines_are_joined),
-		cmocka_unit_test(ends_of_others_are_seen_ahead),
+		cmocka_unit_test(the_end_of_the_first_record_names_the_dialect),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

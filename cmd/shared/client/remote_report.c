@@ -111,7 +111,7 @@ static bool has_pool(const struct catalog *catalog)
 	struct pool_note note;
 
 	CATALOG_EACH (peer, catalog)
-		if (pool_note_read(&peer->entry->card, &note) && note.standing != STANDING_UPGRADING)
+		if (pool_note_read(&peer->entry->card, &note))
 			return true;
 	return false;
 }
@@ -303,6 +303,7 @@ static void report_older_member(const struct remote_failure *failure)
 	}
 	report("older-member",
 		(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
+			"if the previous upgrade was never ended, first run 'mosaik node end-upgrade' of the older version",
 			"a voter that is down counts as older until the other members have seen its version", NULL},
 		"a member of %s '%s' runs an older version, which does not support this command; nothing was changed; %s%s",
 		remote->wanted.kind, remote->wanted.name,

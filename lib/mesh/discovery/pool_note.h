@@ -21,8 +21,7 @@ enum pool_standing {
 	STANDING_OPEN, /* it takes new replicas */
 	STANDING_FULL,
 	STANDING_DRAINED,
-	STANDING_UPGRADING, /* only of 0.7: it joins the registry after the end-upgrade of that version */
-	STANDING_TIGHT /* it takes new stores, but no copies of existing ones */
+	STANDING_TIGHT = 4 /* it takes new stores, but no copies of existing ones */
 };
 
 struct pool_note {

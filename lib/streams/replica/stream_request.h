@@ -7,7 +7,7 @@
  * The client sends it with client_request.has_effect, so it is resent until a reply arrives. The owner must therefore
  * recognise an id whose effect is committed, also under a later leader. The results besides a reply are:
  *
- *      ERROR_OLDER_MEMBER    the upgrade has not ended
+ *      ERROR_OLDER_MEMBER    a replica of 0.8 has not had its `end-upgrade`
  *      ERROR_NOT_ALLOWED     this replica only reads
  *      ERROR_INDETERMINATE   the leader has changed, or has not replied within STREAM_REQUEST_TIMEOUT
  */

@@ -71,16 +71,17 @@ static enum lock_servers_found find_in_time(struct lock_request *lock, struct te
 	return lock_server_list_find(&lock->common, texts);
 }
 
-/* Exits if there is no server by `give_up_at`. Once a server is expected, only -W limits the wait. */
+/* Exits if there is no server by `give_up_at`. If a server is expected, only -W limits the wait. */
 static void await_servers(struct lock_request *lock, msec give_up_at, struct texts *texts)
 {
-	enum lock_servers_found found;
+	enum lock_servers_found found = find_in_time(lock, texts);
 	bool has_warned = false;
 	char reason[REASON_SIZE];
 
-	while (!has_servers(found = find_in_time(lock, texts))) {
-		if (explain_absence(lock, found, reason))
-			give_up_at = MSEC_NEVER;
+	/* Only the first search is judged, because -W may cut a later one short. */
+	if (!has_servers(found) && explain_absence(lock, found, reason))
+		give_up_at = MSEC_NEVER;
+	for (; !has_servers(found); found = find_in_time(lock, texts)) {
 		const msec now = guardian_clock();
 
 		if (lock->settings->try || now >= give_up_at)

@@ -106,8 +106,10 @@ group() { "${checked[@]}" mosaik-group -q -w "$(scaled 10)" -W "$(scaled 20)" "$
 
 @test "a lock, to the end of CMD and to a signal" {
 	start_lock_server
-	run -3 "${checked[@]}" mosaik-group -q lock l -- sh -c 'exit 3'
-	background "${checked[@]}" mosaik-group -q lock l -- sh -c 'touch held; read -r line' <>silence
+	# The guardian exits with its copy of the open connections, which counts as possibly lost. Each run checks one process fully.
+	run -3 "${checked[@]}" --child-silent-after-fork=yes mosaik-group -q lock l -- sh -c 'exit 3'
+	background "${checked[@]}" --show-leak-kinds=definite,indirect --errors-for-leak-kinds=definite,indirect \
+		mosaik-group -q lock l -- sh -c 'touch held; read -r line' <>silence
 	holder=$pid
 	held() { [ -e held ]; }
 	eventually held

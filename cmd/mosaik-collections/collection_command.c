@@ -5,13 +5,12 @@
 
 #include <string.h>
 
-#include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/setting_options.h"
 #include "cmd/shared/stdio/hook.h"
 #include "stores/collections/lease.h"
 
-#define FRAMINGS "lines null json"   /* of every verb but `work` */
+#define FRAMINGS "lines null json"   /* of every verb but `work` and `take -- CMD` */
 
 static const struct route {
 	collection_run *run;
@@ -126,7 +125,7 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 	settings->revision.is_shown = true;
 }
 
-/* MOSAIK_FRAMING, -j and -0 do not change the stdin of a single job, because released workers accept and ignore them. */
+/* A single job becomes a JSON object only with a typed -F json: scripts set -j or MOSAIK_FRAMING=json for their listings. */
 static void settle_worker(const struct command *command, const struct verb *verb, struct collection_settings *settings)
 {
 	struct worker_settings *worker = &settings->worker;
@@ -138,12 +137,14 @@ static void settle_worker(const struct command *command, const struct verb *verb
 		worker->attempts = setting_options_read(&settings->common.store).attempts;
 	if (worker->attempts > 0)
 		settings->retries = worker->attempts == UINT64_MAX ? HOOK_RETRY_NEVER : worker->attempts - 1;
-	if (worker->style.protocol == WORKER_JSON || (settings->common.json && is_delimited))
-		worker->framing = FRAMING_JSON;
 	if (has_framing && is_delimited && !settings->common.json)
 		usage_error("-F %s cannot be combined with --arg or --persistent, which delimit each job; only -F json can", framing);
-	if ((has_framing || worker->style.batch.size > 0) && verb->action == VERB_DO_WORK) {
-		worker->framing = settings->common.framing;
+	if (verb->action == VERB_DO_WORK || (strcmp(verb->row.name, "take") == 0 && settings->common.behind > 0)) {
+		bool ignores_json = settings->common.json && !has_framing && !is_delimited && worker->style.batch.size == 0;
+
+		worker->framing = ignores_json ? FRAMING_LINES : settings->common.framing;
+		if (worker->style.protocol == WORKER_JSON)
+			worker->framing = FRAMING_JSON;
 	} else if (!options_has_word(FRAMINGS, framing)) {
 		if (has_framing)
 			usage_error("-F %s is not supported here; use one of: " FRAMINGS, framing);
@@ -168,10 +169,6 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		invocation.command = words->operand + words->count - behind;
 		invocation.count -= behind;
 	}
-	if (invocation.command && !settings->worker.style.argument && settings->worker.style.protocol == WORKER_NONE &&
-		settings->worker.style.batch.size == 0 &&
-		options_has_word(options_was_typed(command, &settings->common, "framing") ? "take" : "work take", verb))
-		record_argument_check_loop(invocation.command);
 	if (settings->archive && words->count > 1)
 		usage_error("dump --archive reads a file, and takes no STORE");
 	if (settings->archive) {
@@ -242,7 +239,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		if (strcmp(argv[i], "--version") == 0 && argv[i + 1][0] >= '0' && argv[i + 1][0] <= '9')
 			argv[i] = min_version;
 	for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
-		if (strcmp(argv[i], "work") == 0)
+		if (options_has_word("work take", argv[i]))
 			command.framings = NULL;   /* settle_worker checks that this word is the verb */
 	collection_settings_rows(program->kind, rows);
 	first = options_parse(&command, argc, argv, &settings);

@@ -69,7 +69,7 @@ static enum job_exit run_command(struct job_worker *worker)
 	char *const *argv = worker->invocation->command;
 	enum job_exit how;
 
-	job_command_start(&worker->command, &worker->claim, worker->claim.pool.slot, argv);
+	job_command_start(&worker->command, &worker->claim, &worker->invocation->settings->worker, argv);
 	lease_supervisor_run(&worker->command, worker->remote, renew, worker);
 	record_argument_check_read(argv, &worker->command.end);
 	how = job_command_exit(&worker->claim.pool, worker->claim.pool.slot, end);

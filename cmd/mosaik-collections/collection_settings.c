@@ -94,7 +94,7 @@ static const struct option_row rows[] = {
 _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 
 const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT), .retries = HOOK_RETRY_NEVER,
-	.worker = {.idle = MSEC_NEVER, .drain = MSEC_NEVER, .framing = FRAMING_RAW}};
+	.worker = {.idle = MSEC_NEVER, .drain = MSEC_NEVER}};
 
 static bool is_used(enum collection_kind kind, const char *option)
 {

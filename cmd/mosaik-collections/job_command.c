@@ -47,25 +47,6 @@ static void export_attempt(const struct job_slot *slot)
 	set_number("MOSAIK_TOKEN", token);
 }
 
-void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
-	char *const *argv)
-{
-	struct buffer value = {0};
-
-	export_job(&claim->pool.options.shape, slot, &value);
-	export_attempt(slot);
-	struct bytes input = buffer_bytes(&value);
-
-	lease_supervisor_start(command, runtime_loop(remote_runtime(claim->remote)),
-		&(struct guardian_options){.argv = argv,
-			.input = &input,
-			.lease_until = job_pool_stop_at(&claim->pool, slot),
-			.grace = LEASE_CLIENT_GRACE,
-			.has_strict_grace = true,
-			.may_spare = true});
-	buffer_fini(&value);
-}
-
 /* Appends what the command receives. Returns NULL, or the reason why the framing cannot hold the value. */
 static const char *frame_job(const struct command_style *style, enum framing framing, const struct collection_shape *shape,
 	const struct job_slot *slot, struct buffer *out)
@@ -85,10 +66,36 @@ static const char *frame_job(const struct command_style *style, enum framing fra
 	type_print(shape->type[PART_VALUE], part[PART_VALUE], &value);
 	if (style->batch.size > 0)
 		refusal = command_style_frame_batched(style, framing, buffer_bytes(&value), NULL, out);
-	else if (record_frame(framing, buffer_bytes(&value), NULL, out) != OK)
+	else if (record_frame(command_style_framing(style, framing, buffer_bytes(&value)), buffer_bytes(&value), NULL, out) != OK)
 		refusal = "-F null cannot pass a NUL byte";
 	buffer_fini(&value);
 	return refusal;
+}
+
+void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct worker_settings *worker,
+	char *const *argv)
+{
+	const struct job_pool *pool = &claim->pool;
+	struct buffer framed = {0}, value = {0};
+	const char *refusal = frame_job(&worker->style, worker->framing, &pool->options.shape, pool->slot, &framed);
+	const struct bytes input = buffer_bytes(&framed);
+
+	export_job(&pool->options.shape, pool->slot, &value);
+	export_attempt(pool->slot);
+	if (refusal != NULL) {
+		report("framing", NULL, "%s", refusal);
+		*command = (struct lease_supervisor){.phase = LEASE_SUPERVISOR_ENDED, .end.status = EXIT_DATA};
+	} else {
+		lease_supervisor_start(command, runtime_loop(remote_runtime(claim->remote)),
+			&(struct guardian_options){.argv = argv,
+				.input = &input,
+				.lease_until = job_pool_stop_at(pool, pool->slot),
+				.grace = LEASE_CLIENT_GRACE,
+				.has_strict_grace = true,
+				.may_spare = true});
+	}
+	buffer_fini(&framed);
+	buffer_fini(&value);
 }
 
 void job_command_work(struct command_slot *runner, const struct job_pool *pool, const struct job_slot *slot,

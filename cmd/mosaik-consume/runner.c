@@ -383,20 +383,11 @@ static struct started *free_place(struct runner *runner)
 	return best;
 }
 
-/*
- * People send files as records too, and commands store them: what ends like a text already, or is none, gets no line
- * feed.
- */
-static bool lacks_end(struct bytes record)
-{
-	return record.size == 0 || (record.data[record.size - 1] != '\n' && !memchr(record.data, '\0', record.size));
-}
-
 /* Frames the record for the command's stdin. Returns false, and says so, if the framing cannot hold it. */
 static bool frame(struct runner *runner, struct bytes record, uint64_t sequence)
 {
 	const struct runner_job *job = &runner->job;
-	enum framing framing = job->framing == FRAMING_LINES && !lacks_end(record) ? FRAMING_RAW : job->framing;
+	enum framing framing = command_style_framing(&runner->settings->style, job->framing, record);
 	struct record_origin origin = job->provenance->record;
 	bool is_bare = runner->settings->style.protocol != WORKER_NONE || runner->settings->style.argument;
 
@@ -404,7 +395,7 @@ static bool frame(struct runner *runner, struct bytes record, uint64_t sequence)
 	if (runner->settings->style.protocol == WORKER_JSON)
 		origin.again = 0;   /* the request has that member already */
 	buffer_clear(&runner->input);
-	if (record_frame(is_bare && framing != FRAMING_JSON ? FRAMING_RAW : framing, record, &origin, &runner->input) == OK) {
+	if (record_frame(framing, record, &origin, &runner->input) == OK) {
 		runner->input.size -= is_bare && framing == FRAMING_JSON;   /* the line feed */
 		return true;
 	}

@@ -1,6 +1,8 @@
 /* command_style.c - see command_style.h. */
 #include "cmd/shared/lease/command_style.h"
 
+#include <string.h>
+
 #include "cmd/shared/options/options.h"
 #include "core/base/minmax.h"
 #include "core/base/text.h"
@@ -53,6 +55,15 @@ bool command_style_rejects(const struct command_style *style, int status)
 uint64_t command_style_records(const struct command_style *style)
 {
 	return u64_max(style->batch.size, 1);
+}
+
+enum framing command_style_framing(const struct command_style *style, enum framing framing, struct bytes record)
+{
+	if (style->argument || style->protocol != WORKER_NONE)
+		return framing == FRAMING_JSON ? FRAMING_JSON : FRAMING_RAW;
+	if (framing != FRAMING_LINES || record.size == 0)
+		return framing;
+	return record.data[record.size - 1] == '\n' || memchr(record.data, '\0', record.size) ? FRAMING_RAW : FRAMING_LINES;
 }
 
 const char *command_style_frame_batched(const struct command_style *style, enum framing framing, struct bytes record,

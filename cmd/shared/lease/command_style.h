@@ -20,6 +20,11 @@ void command_style_settle(struct command_style *style, enum framing framing, uin
 bool command_style_rejects(const struct command_style *style, int status);
 uint64_t command_style_records(const struct command_style *style); /* the most that one run gets */
 
+/*
+ * Returns the framing of a record that a command gets alone. A record may be a file, so `lines` adds no line feed to one
+ * that ends in a line feed or has a NUL. --arg and --persistent delimit the record by themselves.
+ */
+enum framing command_style_framing(const struct command_style *style, enum framing framing, struct bytes record);
 /* Appends a record to the input of a batch. Returns NULL, or static text with the reason why the framing cannot hold it. */
 const char *command_style_frame_batched(const struct command_style *style, enum framing framing, struct bytes record,
 	const struct record_origin *origin, struct buffer *out);

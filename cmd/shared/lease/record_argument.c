@@ -3,16 +3,11 @@
  */
 #include "cmd/shared/lease/record_argument.h"
 
-#include <regex.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "core/base/memory.h"
 #include "cmd/shared/options/options.h"
-#include "io/os/file.h"
 
-#define READ_LOOP "(^|[;&])\\s*((cat|tr [^|]*) *\\| *)?(while|if)( IFS=\\S*)? read [^|<]*(do|then|$)"
-#define SCRIPT_MAX 16384 /* bytes that are examined */
 #define UNREAD "'%s' did not read the record from its stdin; use --arg of work or consume, or let it run 'cat >/dev/null'"
 #define NEED_NO_READ "true false sleep wc" /* wc -c uses fstat */
 #define ARGUMENT_SIZE (128u * 1024)   /* with the NUL; MAX_ARG_STRLEN in execve(2) */
@@ -40,31 +35,6 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 	if (record.size > 0)
 		memcpy(all[count], record.data, record.size);
 	return all;
-}
-
-void record_argument_check_loop(char *const *argv)
-{
-	static const char advice[] = "'read' fails on stdin and skips a job, which has no line feed; "
-				     "use $(cat), 'read j || [ \"$j\" ]', or work -F lines. "
-				     "If the loop reads something else, use work -F raw";
-	struct stat about;
-	regex_t loop;
-
-	if (regcomp(&loop, READ_LOOP, REG_EXTENDED | REG_NEWLINE) != 0)
-		return;
-	for (; *argv; argv++) {
-		struct buffer script = {0};
-		bool is_file = stat(*argv, &about) == 0 && S_ISREG(about.st_mode) &&
-			file_read_path(*argv, SCRIPT_MAX, &script) == 0;
-
-		buffer_append(&script, bytes_of("", 1));
-		const char *text = is_file ? (const char *)script.data : *argv;
-		/* After a redirection, the loop may read something other than the job. */
-		if (regexec(&loop, text, 0, NULL, 0) == 0 && (!strstr(text, "done <") || strstr(text, "/dev/stdin")))
-			usage_error("%s", advice);
-		buffer_fini(&script);
-	}
-	regfree(&loop);
 }
 
 void record_argument_check_placeholder(char *const *argv, bool is_appended)

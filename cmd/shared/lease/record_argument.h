@@ -13,8 +13,6 @@
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure);
 /* Exits with status 64 for a script that gets its record as $0 and ignores it. Warns of a {}, which may be meant literally. */
 void record_argument_check_placeholder(char *const *argv, bool is_appended);
-/* Exits with status 64 for a shell loop over stdin, which would skip a job without a line feed. */
-void record_argument_check_loop(char *const *argv);
 /* Warns if the first command to succeed has ignored its record. */
 void record_argument_check_read(char *const *argv, const struct guardian_end *end);
 

@@ -279,14 +279,15 @@ static const struct verb pqueue_verbs[] = {
 	{{"take", "STORE [-- CMD...]", "remove the next job, and print it or run CMD",
 		WRITES " retry attempts max job-timeout columns",
 		"Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
-		"value on stdin, and return the job to the queue if CMD fails.\n"
+		"value as a line on stdin (-F raw: exact), and return the job if CMD fails.\n"
 		"Exit with status 1 if no job is ready; -w waits for one."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_ENTRIES, .other = verb_encode_take},
 	{{"work", "STORE -- CMD...", "run CMD for every job",
 		"id retry attempts parallel count max job-timeout idle arg persistent persistent-json drain "
 		"reject-on batch batch-wait",
-		"Run CMD for every job, with the value on stdin, and wait for more. A job whose\n"
-		"CMD fails is retried. SIGTERM lets running jobs finish; a second stops them.\n"
+		"Run CMD for every job, with the value as a line on stdin (-F raw: exact), and\n"
+		"wait for more. A job whose CMD fails is retried. SIGTERM lets running jobs\n"
+		"finish; a second stops them.\n"
 		"Example: mosaik-pqueue work jobs -P 4 --attempts 3 --arg -- ./build"}, .action = VERB_DO_WORK},
 	{{"dismiss", "STORE", "reset the number of evicted jobs", WRITES,
 		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},

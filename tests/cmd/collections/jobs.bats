@@ -42,7 +42,7 @@ stubborn_job() {
 		status_of "${second[$queue]}"
 		[ "$queue $exit_status" = "$queue 0" ]
 	done
-	[ "$(cat stopped.out killed.out unguarded.out abandoned.out changed.out removed.out)" = oldoldoldoldnewnew ]
+	[ "$(cat stopped.out killed.out unguarded.out abandoned.out changed.out removed.out | xargs)" = 'old old old old new new' ]
 	kill -CONT "${first[stopped]}"
 	for queue in stopped changed removed; do
 		status_of "${first[$queue]}"
@@ -78,7 +78,7 @@ stubborn_job() {
 	head -c $((1048512 - 8 - 1)) /dev/zero | tr '\0' v >value
 	for key in a b c; do mosaik-pqueue push q 1 $key - <value; done
 	mosaik-pqueue take q --max -o key,value | cmp - <(printf 'c\t%s\n' "$(<value)")
-	mosaik-pqueue take q -- cmp - value
+	mosaik-pqueue take q -F raw -- cmp - value
 	run -1 mosaik-pqueue take q --retry 0 -- false
 	[ "$(mosaik-pqueue ls q --failed | cut -f 2)" = b ]
 	# A key that fits neither a result nor the environment.

@@ -199,7 +199,7 @@ ttl_is_below() { [ "$(mosaik-map ttl m lease)" -lt "$1" ]; }
 @test "a job reschedules itself without a warning, and a failed job shows the worker's --name" {
 	replicas pqueue q a
 	printf '1,again,x\n2,bad,x\n' | mosaik-pqueue load q
-	mosaik-pqueue work q -c 1 -- sh -c 'tr x y | mosaik-pqueue push q 1 again - --delay 1h --replace' 2>err
+	mosaik-pqueue work q -c 1 -F raw -- sh -c 'tr x y | mosaik-pqueue push q 1 again - --delay 1h --replace' 2>err
 	holds err ''
 	prints $'1\tagain\ty' mosaik-pqueue get q again
 	mosaik-pqueue work q -c 1 --retry 0 --name worker7 -- false

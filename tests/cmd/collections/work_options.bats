@@ -25,12 +25,40 @@ evaluator() {
 		[[ $output == *"${words[0]#--}"* ]]
 	done
 	run -64 mosaik-pqueue ls q -F u32
+	run -64 mosaik-pqueue take q -F raw
+}
+
+@test "work and take end a job with a line feed, unless it has one or a NUL; -F raw is exact" {
+	local verb
+	gets() { # JOB INPUT [OPTION...]: the first two are for printf's %b
+		printf %b "$1" | mosaik-pqueue push q 1 job -
+		# shellcheck disable=SC2086  # the verb has an option
+		mosaik-pqueue $verb q -W "$(scaled 60)" "${@:3}" -- cat >out
+		printf %b "$2" | cmp - out
+	}
+	replicas pqueue q a
+	for verb in take 'work -c 1'; do
+		gets 'a' 'a\n'
+		gets '' '\n'
+		gets 'a\nb' 'a\nb\n'
+		gets 'a\n' 'a\n' -F lines
+		gets 'a\0b' 'a\0b'
+		gets 'a' 'a' -F raw
+		MOSAIK_FRAMING=raw gets 'a' 'a'
+		gets 'a' 'a\0' -0
+		gets 'a' 'a\n' -j
+		gets 'a' '{"priority":1,"key":"job","value":"a"}\n' -F json
+	done
+	printf 'a\0b' | mosaik-pqueue push q 1 job -
+	run -65 mosaik-pqueue take q -0 --attempts 1 -- touch ran
+	[[ $output == *'cannot pass a NUL byte'* && ! -e ran ]]
+	[ "$(statuses)" = 65 ]
 }
 
 @test "-F and --arg deliver the value, and one that they cannot hold fails its attempt" {
 	replicas pqueue q a
 	add a b c "it's a *.png"
-	MOSAIK_FRAMING=lines work -c 1 -- cat >out
+	work -c 1 -F raw -- cat >out
 	work -c 1 -F lines -- cat >>out
 	work -c 1 -F u32 -- cat >>out
 	work -c 1 --arg -- sh -c 'cat; printf "<%s>" "$@"' sh >>out

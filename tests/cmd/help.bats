@@ -92,12 +92,15 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 	[ "$(cat printed)" = b ]
 }
 
-@test "the path of a file as the network secret causes a hint" {
+@test "the path of a file as the network secret is refused if the file holds one" {
 	mosaik-key network net
-	run -0 --separate-stderr mosaik-catalog -n net id tag x
-	[[ $stderr == *"-n names a file"*--network-file* ]]
-	MOSAIK_NETWORK=$PWD/net run -0 --separate-stderr mosaik-catalog id tag x
+	run -64 --separate-stderr mosaik-catalog -n net id tag x
+	[[ $stderr == *"-n takes the network secret itself"*--network-file* ]]
+	MOSAIK_NETWORK=$PWD/net run -64 --separate-stderr mosaik-catalog id tag x
 	[[ $stderr == *MOSAIK_NETWORK_FILE* ]]
+	echo text >other
+	run -0 --separate-stderr mosaik-catalog -n other id tag x
+	[[ $stderr == *"-n names a file"*--network-file* ]]
 	mkdir demo
 	run -0 --separate-stderr mosaik-catalog -n demo id tag x
 	[ "$stderr" = "" ]

@@ -53,9 +53,22 @@ load helper
 	echo "\"$(mosaik-key network)\"" >quoted
 	run -78 mosaik-consume --network-file quoted s
 	[[ "$output" == *"'quoted': it contains other text, such as quotes, around the 64 digits"* ]]
-	MOSAIK_NETWORK_FILE=none run -124 mosaik-consume -W 100ms s
+	MOSAIK_NETWORK_FILE=none run -78 mosaik-consume -W 100ms s
 	unset MOSAIK_NETWORK
 	MOSAIK_NETWORK_FILE=none run -78 mosaik-consume -W 100ms s
+}
+
+@test "variables that give different secrets are refused, unless an option chooses" {
+	mosaik-key network net
+	export MOSAIK_NETWORK_FILE=net
+	run -64 mosaik-catalog --no-local me
+	[[ $output == *'MOSAIK_NETWORK and MOSAIK_NETWORK_FILE give different'*' -n '* && $output != *"$MOSAIK_NETWORK"* ]]
+	MOSAIK_NETWORK='' MOSAIK_BOOTSTRAP_NETWORK=demo run -64 mosaik-bootstrap
+	[[ $output == *'MOSAIK_BOOTSTRAP_NETWORK and MOSAIK_NETWORK_FILE'* ]]
+	MOSAIK_NETWORK_FILE='' MOSAIK_NETWORK_ID=demo run -64 mosaik-catalog --no-local me
+	[ "$(network_hash "$(<net)")" != "$(network_hash)" ]
+	[ "$(mosaik-catalog --network-file net --no-local me | cut -f 2)" = net ]
+	[ "$(MOSAIK_NETWORK=$(<net) mosaik-catalog --no-local me | cut -f 2)" = "$(network_hash "$(<net)")" ]
 }
 
 @test "mosaik-key network: a name that nobody guesses, in a file that only its owner reads" {

@@ -128,6 +128,22 @@ const char *network_file_try(const char *path, struct id *out, enum secret_stren
 	return why;
 }
 
+bool network_file_has_id(const char *path)
+{
+	struct buffer text = {0};
+	struct stat about;
+	struct id id;
+
+	if (stat(path, &about) != 0 || !S_ISREG(about.st_mode))
+		return false;
+	struct bytes line = file_read_path(path, FILE_SIZE_MAX, &text) == 0 ? one_line(text.data, text.size) : bytes_of(NULL, 0);
+	bool has_id = line.size == 2 * ID_SIZE && bytes_get_hex(line, id.byte);
+
+	memory_wipe(&id, sizeof id);
+	buffer_fini_secret(&text);
+	return has_id;
+}
+
 _Noreturn static void refuse_peers(const char *path, const char *why)
 {
 	fail(EXIT_CONFIG, "network-file", NULL, "peers file '%s': %s", path, why);

@@ -15,6 +15,7 @@
 struct id network_file_read(const char *path, enum secret_strength *strength);
 /* The same for a regular file only, without a warning or an exit. Returns NULL, or why the file is unusable. */
 const char *network_file_try(const char *path, struct id *out, enum secret_strength *strength);
+bool network_file_has_id(const char *path); /* it is a readable regular file with just 64 hexadecimal digits */
 /* Returns the path of an unusable file for an error message, or a placeholder if it may be the secret itself. */
 const char *network_file_shown(const char *path);
 

@@ -25,6 +25,7 @@
 #include "cmd/shared/options/host_config.h"
 #include "cmd/shared/options/host_service.h"
 #include "cmd/shared/options/network_file.h"
+#include "cmd/shared/options/network_variables.h"
 #include "core/base/near.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/rule_part.h"
@@ -181,10 +182,14 @@ static const char *without_end(const char *said, char digits[ID_TEXT_SIZE])
 }
 
 /* Any text is a valid secret, so a path that was given as one would select another network without an error. */
-static void warn_of_path(const char *name, bool is_said)
+static void check_path(const char *name, bool is_said)
 {
 	struct stat about;
 
+	if (network_file_has_id(name))
+		usage_error("%s takes the network secret itself, but names a file that holds one; use %s",
+			is_said ? "-n" : "MOSAIK_NETWORK",
+			is_said ? "--network-file" : "MOSAIK_NETWORK_FILE, or choose with -n or --network-file");
 	if (stat(name, &about) == 0 && (S_ISREG(about.st_mode) || S_ISFIFO(about.st_mode)))
 		warn("%s names a file, but takes the network secret itself; to read the file, use %s",
 			is_said ? "-n" : "MOSAIK_NETWORK", is_said ? "--network-file" : "MOSAIK_NETWORK_FILE");
@@ -206,7 +211,7 @@ static void take_name(struct common *common, bool is_said)
 	common->network = options_id("network", name);
 	common->secret_strength = secret_strength_of(name);
 	if (common->secret_strength != SECRET_RANDOM)
-		warn_of_path(name, is_said);
+		check_path(name, is_said);
 	common->network_name = memory_new(size + ID_SHORT_SIZE);
 	memcpy(common->network_name, name, size);
 	options_network_hash(&common->network, common->network_name + size);
@@ -222,7 +227,7 @@ static void hand_on(const char *path)
 	char folder[PATH_SIZE], whole[2 * PATH_SIZE];
 	struct stat about;
 
-	unsetenv("MOSAIK_NETWORK");      /* they would count before the file */
+	unsetenv("MOSAIK_NETWORK");      /* they could contradict the file */
 	unsetenv("MOSAIK_NETWORK_ID");
 	if (stat(path, &about) != 0 || !S_ISREG(about.st_mode))
 		return;   /* a FIFO gives its name only once */
@@ -691,12 +696,13 @@ static bool take_host_network(struct common *common, const struct host_config *c
 	return config != NULL;
 }
 
-/* A name that is said beats a file in the environment, and the other way round. In the environment the name counts. */
+/* A name that is said beats a file in the environment, and the other way round. Variables must agree. */
 static void settle_network(const struct parse *parse, struct common *common, bool takes_network)
 {
 	enum given name = given(parse, "network"), file = given(parse, "network-file");
 	const struct host_config *config = takes_network ? find_host_config(parse) : NULL;
 	const char *published = host_service_network();
+	const struct network_variables variables = network_variables_collect(parse->command->environment_prefix);
 	bool from_file = file == BY_LINE || name == BY_NOBODY;
 
 	if (name == BY_LINE && file == BY_LINE)
@@ -708,6 +714,8 @@ static void settle_network(const struct parse *parse, struct common *common, boo
 		common->has_network = true;
 	else if (common->has_network)
 		options_take_network(common, from_file, name == BY_LINE);
+	if (takes_network && common->has_network && name != BY_LINE && file != BY_LINE)
+		network_variables_check(&variables, &common->network);
 	if (config && id_equal(&config->network, &common->network))
 		common->host_config = config;
 }

@@ -493,6 +493,10 @@ static void test_precedence(void **state)
 	(void)state;
 	setenv("MOSAIK_NETWORK", "shared", 1);
 	setenv("MOSAIK_TEST_NETWORK", "own", 1);
+	expect_usage(&prefixed, "",
+		"MOSAIK_TEST_NETWORK and MOSAIK_NETWORK give different network secrets; "
+		"unset one, or choose with -n or --network-file");
+	setenv("MOSAIK_NETWORK", "own", 1);
 	setenv("MOSAIK_TAGS", "shared", 1);
 	setenv("MOSAIK_TEST_TAGS", "own", 1);
 	setenv("MOSAIK_COUNT", "1", 1);
@@ -503,6 +507,7 @@ static void test_precedence(void **state)
 	assert_string_equal(settings.common.tags.text[0], "own");
 	assert_int_equal(settings.count, 2);
 	options_free(&prefixed, &settings);
+	setenv("MOSAIK_NETWORK", "shared", 1);
 	parse(&prefixed, "-n line -t line -c 3 -v", &settings);
 	assert_string_equal(settings.common.network_name, "line");
 	assert_int_equal(settings.common.tags.count, 1);   /* replaced, not added to */

@@ -6,6 +6,7 @@
 
 #include "core/base/memory.h"
 #include "core/base/near.h"
+#include "core/wire/advice.h"
 #include "cmd/mosaik-access/ca_log.h"
 #include "cmd/mosaik-access/inquiry.h"
 #include "cmd/mosaik-access/subcommands.h"
@@ -311,8 +312,8 @@ static int report_permissive(const struct ca_inquiry *inquiry)
 {
 	report("permissive", NULL,
 		"the revocation is recorded, but the host keeps full access by omitting its certificate; "
-		"run 'mosaik access enforce %s'",
-		inquiry->path);
+		"run %s",
+		ADVICE("mosaik access enforce %s", inquiry->path));
 	return EXIT_UNAVAILABLE;
 }
 

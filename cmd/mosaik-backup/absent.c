@@ -3,11 +3,14 @@
  */
 #include "cmd/mosaik-backup/absent.h"
 
+#include <stdio.h>
+
 #include "cmd/shared/client/placement.h"
 #include "cmd/shared/client/placement_group.h"
 #include "cmd/shared/options/exit.h"
 #include "core/base/memory.h"
 #include "core/base/table.h"
+#include "core/wire/advice.h"
 #include "mesh/discovery/pool_note.h"
 
 struct registry_reading {
@@ -75,11 +78,13 @@ static size_t report_remembered(const struct network_view *view, struct id_table
 			continue;
 		id_table_put(seen, &store->group, seen);
 		id_format_short(&store->group, id);
+		char text[ENTRY_NAME_MAX + 1];
+
+		snprintf(text, sizeof text, "%.*s", (int)name.size, (const char *)name.data);
 		report("not-saved", NULL,
-			"%s '%.*s' (id %s) is not in the backup, because it no longer has a running replica; "
-			"start one, or if the store was deleted, run 'mosaik node dismiss %.*s'",
-			backup_kind_name(shape.kind), (int)name.size, (const char *)name.data, id, (int)name.size,
-			(const char *)name.data);
+			"%s '%s' (id %s) is not in the backup, because it no longer has a running replica; "
+			"start one, or if the store was deleted, run %s",
+			backup_kind_name(shape.kind), text, id, ADVICE("mosaik node dismiss %s", text));
 		count++;
 	}
 	return count;

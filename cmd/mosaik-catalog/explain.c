@@ -12,6 +12,7 @@
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/shared/options/group_name.h"
 #include "core/base/near.h"
+#include "core/wire/advice.h"
 #include "cmd/shared/options/printed.h"
 
 static const struct name_kind {
@@ -142,6 +143,15 @@ static const char *other_of(const struct explanation *explanation)
 	return bytes_equal(read.kind, bytes_of_text(explanation->kind->name)) ? NULL : explanation->listed.slot[0].value;
 }
 
+/* Another node chose the name, and the listing would double the backslashes that quote it for a shell. */
+static struct bytes word_or_placeholder(struct bytes name)
+{
+	char text[ENTRY_NAME_MAX + 1];
+
+	snprintf(text, sizeof text, "%.*s", (int)name.size, (const char *)name.data);
+	return text[0] == '-' || strchr(ADVICE("%s", text), '\\') ? bytes_of_text("NAME") : name;
+}
+
 static void next_of(const struct explanation *explanation, char *out, size_t size)
 {
 	const char *other = other_of(explanation);
@@ -149,13 +159,13 @@ static void next_of(const struct explanation *explanation, char *out, size_t siz
 	char network[OPTIONS_NETWORK_SIZE];
 
 	options_network_words(&explanation->settings->common, network);
-	if (other && explanation->kind->is_group) {
-		struct group_name read = group_name_read(other);
+	if (other) {
+		const struct group_name read = explanation->kind->is_group ? group_name_read(other) :
+			(struct group_name){bytes_of_text(explanation->kind->name), bytes_of_text(other), ""};
+		const struct bytes kind = word_or_placeholder(read.kind), name = word_or_placeholder(read.name);
 
-		snprintf(out, size, "mosaik-catalog %s explain %.*s %.*s", network, (int)read.kind.size,
-			(const char *)read.kind.data, (int)read.name.size, (const char *)read.name.data);
-	} else if (other) {
-		snprintf(out, size, "mosaik-catalog %s explain %s %s", network, explanation->kind->name, other);
+		snprintf(out, size, "mosaik-catalog %s explain %.*s %.*s", network, (int)kind.size, (const char *)kind.data,
+			(int)name.size, (const char *)name.data);
 	} else {
 		snprintf(out, size, "%s %s %s%s%s", advice->program, network, advice->words, explanation->name, advice->tail);
 	}

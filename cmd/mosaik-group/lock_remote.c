@@ -16,6 +16,7 @@
 #include "cmd/shared/locks/lock_server_list.h"
 #include "cmd/shared/locks/lock_quorum.h"
 #include "cmd/shared/options/notice.h"
+#include "core/wire/advice.h"
 #include "stores/locks/lock_client.h"
 #include "stores/locks/lock_list.h"
 #include "io/os/host.h"
@@ -299,16 +300,23 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 #define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"
 #define WAIT_TEXT "the command of the last holder may still run"
 
+static const char *advise_declare_dead(const struct lock_request *lock, char out[ADVICE_SIZE])
+{
+	char name[ADVICE_SIZE];
+
+	snprintf(name, sizeof name, "%s%s%s", lock->group, lock->name[0] ? "/" : "", lock->name);
+	return advice_command(out, "mosaik-group declare-dead %s", name);
+}
+
 static void too_early(struct remote_lock *run, const struct lock_standing *standing)
 {
 	const struct lock_request *lock = run->lock;
-	char limit[48] = "";
+	char limit[48] = "", advice[ADVICE_SIZE];
 
 	if (standing->wait < LOCK_ENDLESS)
 		snprintf(limit, sizeof limit, " for up to %" PRIu64 " s", standing->wait / 1000);
 	if (standing->is_open || standing->wait >= LOCK_ENDLESS)
-		report("busy", NULL, WAIT_TEXT "%s; if it has ended, run 'mosaik-group declare-dead %s%s%s'", limit,
-			lock->group, lock->name[0] ? "/" : "", lock->name);
+		report("busy", NULL, WAIT_TEXT "%s; if it has ended, run %s", limit, advise_declare_dead(lock, advice));
 	else
 		report("busy", NULL, PAUSE_TEXT, standing->wait / 1000);
 	end(run, EXIT_TEMPORARY);
@@ -370,8 +378,8 @@ static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 		break;
 	case LOCK_CLIENT_BLOCKED:
 		warn("the command of the last holder may still run, and cannot be stopped from here; if it has "
-		     "ended, run 'mosaik-group declare-dead %s%s%s'",
-			lock->group, slash, lock->name);
+		     "ended, run %s",
+			advise_declare_dead(lock, (char[ADVICE_SIZE]){}));
 		break;
 	case LOCK_CLIENT_REFUSED:
 		refused(run, &standing);

@@ -91,7 +91,7 @@ static void read_secret(struct keypair *pair)
 		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(errno));
 	if (line.size < sizeof text)
 		memcpy(text, line.data, line.size);
-	if (id_from_hex(text, &seed) != OK)
+	if (!feof(stdin) || id_from_hex(text, &seed) != OK)
 		fail(EXIT_DATA, "key", NULL, "stdin is not a secret key (64 hex digits)");
 	key_from_seed_text(text, pair);
 	memory_wipe(input, sizeof input);

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "core/wire/advice.h"
 #include "io/os/disk_wait.h"
 #include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-produce/collector.h"
@@ -20,7 +21,7 @@
 #define IS_CLOSED "accepts no records until its start or restore has ended"
 #define IS_REPLACED \
 	"stream '%s' was replaced by a new one, so the spool holds its records back until the backup is restored; " \
-	"if no restore will come, run 'mosaik-stream release %s'"
+	"if no restore will come, run %s"
 #define TURN_BYTES ((size_t)MIB) /* read before the network is served again */
 #define OUTAGE_WARNING FORWARDER_STALL_AFTER
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
@@ -189,7 +190,7 @@ static void print_hold(struct publication *self, msec now)
 	enum appender_check check = self->forwarder.appender.check;
 
 	if (check == APPENDER_REPLACED && now >= self->hold_quiet_until) {
-		warn(IS_REPLACED, self->stream, self->stream);
+		warn(IS_REPLACED, self->stream, ADVICE("mosaik-stream release %s", self->stream));
 		self->hold_quiet_until = now + WARNING_EVERY;
 	} else if (check == APPENDER_CHECKED && self->hold_quiet_until != 0) {
 		warn("stream '%s' accepts the records of the spool again", self->stream);
@@ -363,7 +364,7 @@ static bool is_over(struct publication *self, msec now)
 	else if (!expects_input(self) && forwarder_has_empty_spool(&self->forwarder))
 		warn("stream '%s' was not reached, but the spool is empty", self->stream);
 	else if (self->forwarder.appender.check == APPENDER_REPLACED)
-		report("replaced", NULL, IS_REPLACED, self->stream, self->stream);
+		report("replaced", NULL, IS_REPLACED, self->stream, ADVICE("mosaik-stream release %s", self->stream));
 	else if (now >= self->stop_at && self->signal == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
 	else if (self->forwarder.appender.is_closed)

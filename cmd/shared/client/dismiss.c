@@ -10,6 +10,7 @@
 #include "cmd/shared/options/printed.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "core/wire/advice.h"
 
 #define TIMEOUT 2000 /* msec for each round */
 #define STORED_WITHIN 10000 /* msec */
@@ -69,10 +70,11 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 							  : NULL;
 
 	if (choice == DISMISSAL_REPLICATED)
-		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; "
-		     "run 'mosaik stream %s %s %s%s'",
-			row->label, run->request.name, run->request.retries ? "retry" : "dismiss", run->request.name,
-			row->label, run->request.discards ? " --all" : "");
+		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; run %s", row->label,
+			run->request.name,
+			run->request.discards ? ADVICE("mosaik stream dismiss %s %s --all", run->request.name, row->label)
+					      : ADVICE("mosaik stream %s %s %s", run->request.retries ? "retry" : "dismiss",
+							run->request.name, row->label));
 	else if (choice != DISMISSAL_SKIP && !run->request.retries && !run->request.discards && dismissal_retriable(row) > 0)
 		warn("the %s '%s' keeps %" PRIu64 " failed records; 'retry' delivers them again, and --all discards them",
 			backlogs_kind_word(row->kind), row->label, dismissal_retriable(row));
@@ -187,8 +189,8 @@ static int dismiss(struct dismiss_run *run)
 		return status;
 	if (run->advised == 0 && run->request.group && !run->request.retries)
 		warn("no running producer reports a loss of group '%s'; "
-		     "for a stopped or absent producer, run 'mosaik node dismiss %s'",
-			run->request.group, run->request.name);
+		     "for a stopped or absent producer, run %s",
+			run->request.group, ADVICE("mosaik node dismiss %s", run->request.name));
 	else if (run->advised == 0)
 		warn("no %s of '%s'; 'mosaik status' names the remedy for each problem",
 			run->request.retries ? "running producer keeps a failed record" : "node reports a loss or an absence",

@@ -80,8 +80,10 @@ has_run() { [ "$(xargs <ran)" = "$1" ]; }
 	post 400 stream/s/edit-group '{"as":"g","attempts":4294967295}'
 	post 400 stream/s/groups '{"as":""}'
 	post 404 stream/s/pause '{"as":"nobody"}' '*"no-group"*'
+	post 400 stream/s/retry '{"as":"g"}'
+	post 400 stream/s/retry '{"as":"g","offset":null}'
 	for verb in retry dismiss; do
-		for rest in '' ',"offset":null' ',"offset":1,"all":true' ',"offsets":[]' ',"offsets":[-1]' ',"offsets":["x"]'; do
+		for rest in ',"offset":1,"all":true' ',"offsets":[]' ',"offsets":[-1]' ',"offsets":["x"]'; do
 			post 400 stream/s/$verb "{\"as\":\"g\"$rest}"
 		done
 	done

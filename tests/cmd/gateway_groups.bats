@@ -87,6 +87,18 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 }
 
 # shellcheck disable=SC2154
+@test "a waiting claim gets no record while its gateway is frozen" {
+	start
+	post_later stream/s/claim '{"as":"g","wait":600,"ttl":3600}' >frozen
+	eventually group_has members 1
+	kill -STOP "$pid_g"
+	socket=other
+	post 200 stream/s/append.raw a
+	claim
+	[[ $reply == *'"seq":0,"data":"a","try":1,'* ]]
+}
+
+# shellcheck disable=SC2154
 @test "a lease survives the death of its gateway and a restart of the stream, but no rewind" {
 	start
 	post 200 stream/s/append.lines $'a\nb'
@@ -151,4 +163,47 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 	post 200 stream/s/renew "$(lease_of "$(<lease)")"
 	post 200 stream/s/pause '{"as":"cli"}' '{"running":1}'
 	mosaik-stream pause s cli --assume-dead -w "$(scaled 30)"
+}
+
+leased_sample() { # DIRECTORY
+	use_sample_network leased
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/leased-1.tar.gz" --no-same-owner
+	ready mosaik-stream serve s --keep all --expect 1 --lan --data "$1"
+	gateway g
+	leases=\"leases\":$(jq -sc 'map(.lease)' leases)
+}
+
+# The stream has every record and both groups of the sample, and a claim gets these offsets with their first try.
+has_leased_sample() { # OFFSETS
+	post 200 stream/s/claim "{\"as\":\"http\",\"count\":9,\"ttl\":3600,\"wait\":$(scaled 30)}"
+	[ "$(jq -r 'select(.try == 1).seq' <<<"$reply" | xargs)" = "$1" ]
+	[ "$(mosaik-consume --from begin --to end s | jq -r .k | xargs)" = 'a a b c d' ]
+	[ "$(mosaik-stream groups s -o group,offset,failed,lost,order | sort | xargs)" = 'failing 1 1 0 none http 1 0 0 key' ]
+}
+
+@test "the replica of version 0.8 keeps its leases; dismiss alone keeps its failed record" {
+	leased_sample d
+	has_leased_sample '3 4'
+	post 200 stream/s/ack "{$leases}"
+	post 200 stream/s/dismiss '{"as":"failing"}' '{"count":0,"lost":0}'
+	[ "$(mosaik-stream failed s -o offset)" = 0 ]
+}
+
+@test "the backup of version 0.8 is restored without its leases" {
+	leased_sample empty
+	mosaik-stream info s -w "$(scaled 30)"
+	mosaik-backup restore leased.mosaik s
+	has_leased_sample '1 2 3 4'
+	post 410 stream/s/ack "{$leases}"
+}
+
+@test "a lease survives recover" {
+	leased_sample d
+	has_leased_sample '3 4'
+	kill "$pid_g" "${children[0]}"
+	status_of "${children[0]}"
+	mosaik-stream recover s --lan --data d --from-survivors
+	ready mosaik-stream serve s --keep all --expect 1 --lan --data d
+	gateway later
+	post 200 stream/s/ack "{$leases}"
 }

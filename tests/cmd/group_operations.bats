@@ -71,11 +71,23 @@ fail_records() { # COUNT OPTION...
 	grep -q 'skips 1 unfinished' rewind.err
 	prints 1 stream failed g -o offset
 	publish d
-	stream dismiss g
+	stream dismiss g --all
 	eventually prints 'a a b d' cat ran
 	rm bad-*
 	stream rewind g 2
 	eventually prints 'a a b d c d' cat ran
+}
+
+@test "dismiss alone clears the count of lost records, and keeps the failed ones" {
+	fail_records 3
+	stream trim 1
+	eventually group_has lost,failed '1 2'
+	run -0 stream dismiss g
+	[[ $output == *'keeps 2 failed records'*'dismissed 1 lost and 0 failed records' ]]
+	run -1 stream dismiss g
+	group_has lost,failed '0 2'
+	stream trim 2
+	[ "$(stream dismiss g --all)" = 'dismissed 1 lost and 1 failed records' ]
 }
 
 @test "retry --now ends an hour's wait, and keeps the count of attempts" {

@@ -113,6 +113,25 @@ static void format_3_is_read_and_written_unchanged(void **state)
 	buffer_fini(&again);
 }
 
+/* Never change these bytes. The group is rewound from offset 8 to 2, and has lost one earlier record. */
+static void a_rewind_is_read_and_written_unchanged(void **state)
+{
+	static const char stored[] = "\x8a\x02\x61g\x40\x02\x08\x00\x01\x00"
+				     "\x46\x00\x01\x01\x06\x00\x00"
+				     "\x82\x83\x01\x40\x00\x40";
+	struct group_checkpoint read;
+	struct buffer again = {0};
+
+	(void)state;
+	assert_int_equal(checkpoint_decode(bytes_of(stored, sizeof stored - 1), &read), OK);
+	assert_true(read.cursor == 2 && read.rewound_from == 8);
+	assert_int_equal(checkpoint_summarize(&read, 8, 12).lost, 1);
+	assert_int_equal(checkpoint_summarize(&read, 10, 12).lost, 3);
+	checkpoint_encode(&read, &again);
+	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored - 1)));
+	buffer_fini(&again);
+}
+
 static void the_largest_checkpoint_fits_a_command_and_keeps_the_newest_errors(void **state)
 {
 	static const uint8_t filler[CRITERIA_SIZE_MAX + CHECKPOINT_RECEIPTS_MAX + GROUP_LESSEES_MAX * 8];
@@ -148,6 +167,7 @@ int main(void)
 		cmocka_unit_test(every_unfinished_record_is_counted_once_wherever_the_stream_begins),
 		cmocka_unit_test(a_dismissal_removes_only_failed_records),
 		cmocka_unit_test(only_the_new_fields_need_the_end_of_the_upgrade),
+		cmocka_unit_test(a_rewind_is_read_and_written_unchanged),
 		cmocka_unit_test(format_3_is_read_and_written_unchanged),
 		cmocka_unit_test(the_largest_checkpoint_fits_a_command_and_keeps_the_newest_errors),
 	};

@@ -67,7 +67,7 @@ static const struct stream_row subcommands[] = {
 		1, 2},
 	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "now all id"}, verbs_retry, 2,
 		3},
-	{{"dismiss", "STREAM GROUP [N|-]", "clear lost and failed records, or offset N", .options = "all id"}, verbs_dismiss, 2,
+	{{"dismiss", "STREAM GROUP [N|-]", "clear the lost count; discard N or --all", .options = "all id"}, verbs_dismiss, 2,
 		3},
 	{{"pause", "STREAM GROUP", "stop delivering to a consumer group", .options = "assume-dead id",
 		 .page = "Deliver no record to GROUP until 'resume'. Its members stay connected.\n"

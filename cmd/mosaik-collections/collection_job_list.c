@@ -81,10 +81,8 @@ int collection_held_run(const struct collection_invocation *invocation)
 	struct remote *remote;
 	int status = EXIT_YES;
 
-	if (invocation->count != 0 || collection_count_selections(selection) > 1)
-		usage_error("%s takes STORE and at most one of --taken, --running, --delayed and --failed", invocation->verb);
-	if (settings->descending)
-		usage_error("--desc lists only ready jobs; pipe this list into sort -rn");
+	if (invocation->count != 0)
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
 	pages_select_jobs(&list.pages, selection_of(selection), list.counts ? PAGES_ONLY_COUNT : shown);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)

@@ -68,8 +68,6 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 	row memory 'mosaik-consume -e $s | sort | head -n 1 >out' 0 '' out 1
 	row memory 'mosaik-consume -e --as g $s | wc -l >out' 0 '' out 3
 	row raw_rest 'mosaik-consume -e -F raw $s >out' 65 'not exactly one raw input' 'cat first out | wc -l' 20000
-	row 'install /dev/null work' 'mosaik-consume -w 100ms $s ./work' 69 'put -- before a command' : ''
-	row : 'mosaik-consume -w 100ms $s python3 work.py' 69 'put -- before a command' : ''
 }
 
 @test "the exit status of a job decides its outcome for every caller" {

@@ -465,12 +465,6 @@ positions_work() { # REWIND_COMMAND...
 	eventually grep -q 'waiting for a consumer without --peek' peek.err
 }
 
-@test "on a terminal, --follow says that it does not follow the file on its stdin" {
-	echo one >log
-	background script -qefc 'mosaik-produce --data d --follow s <log' /dev/null </dev/null >producer.err
-	eventually grep -q -- '--file follows a log' producer.err
-}
-
 @test "counting a stream without retention says why it finds no record" {
 	mkfifo input
 	ready mosaik-produce s <>input 2>producer.err

@@ -94,6 +94,7 @@ static const struct option_modes modes[] = {
 
 static void check(const void *of)
 {
+	static const char *const option_of[] = {[WORKER_NONE] = "--arg", [WORKER_TEXT] = "--persistent", [WORKER_JSON] = "--persistent-json"};
 	const struct consume_settings *settings = of;
 	bool is_persistent = settings->style.protocol != WORKER_NONE;
 	enum framing framing = settings->common.framing;
@@ -114,7 +115,7 @@ static void check(const void *of)
 		usage_error("-P must be at most %d with --persistent or --order-by", PERSISTENT_COMMANDS_MAX);
 	if ((is_persistent || settings->style.argument) && framing != FRAMING_LINES && framing != FRAMING_JSON)
 		usage_error("%s delimits the record by itself, so the only framing that it takes is json",
-			is_persistent ? "--persistent" : "--arg");
+			option_of[settings->style.protocol]);
 }
 
 /* A read that is meant to end by itself must not wait forever for its stream. */

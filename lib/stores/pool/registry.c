@@ -217,7 +217,9 @@ static uint64_t needs(const void *self, struct bytes command)
 
 uint64_t registry_spec_needs(const struct pool_spec *spec)
 {
-	return near_is_long_hex(spec->tag) || (strcmp(spec->kind, "stream") == 0 && near_is_long_hex(spec->name)) ? SKILL_V0_9 : 0;
+	bool is_stream = strcmp(spec->kind, "stream") == 0;
+
+	return near_is_long_hex(spec->tag) || (is_stream && near_is_long_hex(spec->name)) ? SKILL_V0_9 : 0;
 }
 
 static bool awaits_upgrade(const struct registry *registry, const struct pool_request *request)

@@ -298,7 +298,7 @@ long_function() { # NAME LINES, at least 3
 @test "mandoc: a guide becomes a page that fits a terminal and loses no text" {
 	printf '# x - does x\n\n## Use\n\n| A | B |\n|---|---|\n| `--a` | %s |\n' "$(seq -s ' ' 60)" >man/x.7.md
 	passes mandoc
-	printf '\n```text\n%080d\n```\n' 0 >>man/x.7.md
+	printf '\n```text\n%081d\n```\n' 0 >>man/x.7.md
 	sees mandoc 'man/x.7.md: wider than 80 columns: '
 	printf '# x - does x\n\n## Use\n\nType <NAME> here.\n' >man/x.7.md
 	sees mandoc 'man/x.7.md:5: <NAME> is HTML'

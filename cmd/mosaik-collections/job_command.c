@@ -64,9 +64,11 @@ static const char *frame_job(const struct command_style *style, enum framing fra
 		return NULL;
 	}
 	type_print(shape->type[PART_VALUE], part[PART_VALUE], &value);
+	const struct bytes record = buffer_bytes(&value);
+
 	if (style->batch.size > 0)
-		refusal = command_style_frame_batched(style, framing, buffer_bytes(&value), NULL, out);
-	else if (record_frame(command_style_framing(style, framing, buffer_bytes(&value)), buffer_bytes(&value), NULL, out) != OK)
+		refusal = command_style_frame_batched(style, framing, record, NULL, out);
+	else if (record_frame(command_style_framing(style, framing, record), record, NULL, out) != OK)
 		refusal = "-F null cannot pass a NUL byte";
 	buffer_fini(&value);
 	return refusal;

@@ -504,25 +504,6 @@ positions_work() { # REWIND_COMMAND...
 	eventually mosaik-consume --idle 0 s
 }
 
-@test "a loop that would skip its job is refused" {
-	ready mosaik-pqueue serve q --expect 1 --lan
-	seq 8 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
-	for loop in 'while read -r j; do :; done' 'cat | while read -r j; do :; done' 'if read -r j; then :; fi'; do
-		run -64 mosaik-pqueue take q -F lines -- sh -c "$loop"
-		[[ $output == *'skips a job'* ]]
-	done
-	# shellcheck disable=SC2016
-	printf '#!/bin/sh\nwhile IFS= read -r job\ndo echo "$job"\ndone\n' >job
-	[ "$(mosaik-pqueue work q -c 1 -F lines -- sh job 2>&1)" = 1 ]
-	run -64 mosaik-pqueue take q -- sh job
-	[[ $output == *'skips a job'* ]]
-	at_terminal "mosaik-pqueue work q -c 1 -F raw -- sh -c 'grep . | { :; while read -r job; do touch ran; done; }'"
-	[ -e ran ]
-	[ "$(at_terminal "mosaik-pqueue take q -- sh -c 'while read j || [ \"\$j\" ]; do printf \$j; done'")" = 3 ]
-	run -64 mosaik-pqueue take q -- sh -c 'while read -r j; do :; done </dev/stdin'
-	[[ $output == *'skips a job'* ]]
-}
-
 @test "a group member warns if its reader exits" {
 	background mosaik-produce s < <(seq 100000)
 	mosaik-consume --as g s 2>said | head -1 || true

@@ -25,7 +25,9 @@
 #define DEAD_WITHIN 10000   /* msec after SIGKILL; any process still in the group by then is an unreaped zombie */
 #define KILL_INTERVAL 50    /* msec between checks for processes whose exit or setsid(2) sends us no SIGCHLD */
 #define OWN_FD_MAX 1024     /* the descriptors that this program opens have low numbers */
-#define LEFTOVER_ADVICE "so their output may be incomplete; wait for them in the command, or start them with setsid(1)"
+#define LEFTOVERS_TEXT \
+	"its remaining processes had to be stopped, so their output may be incomplete; " \
+	"wait for them in the command, or start them with setsid(1)"
 
 /* The processes that remain after the command has exited under its lease. */
 enum leftovers {
@@ -210,9 +212,9 @@ static void stop_leftovers(struct guard *guard, msec now)
 	end_group(guard, now);
 	if (guard->status == 0) {
 		guard->status = EXIT_WRAPPER;
-		report("command", NULL, "'%s' has exited, but its remaining processes had to be stopped, " LEFTOVER_ADVICE, name);
+		report("command", NULL, "'%s' has exited, but " LEFTOVERS_TEXT, name);
 	} else if (guard->options->host_lock) {
-		warn("'%s' has failed, and its remaining processes had to be stopped, " LEFTOVER_ADVICE, name);
+		warn("'%s' has failed, and " LEFTOVERS_TEXT, name);
 	}
 }
 

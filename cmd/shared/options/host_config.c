@@ -277,6 +277,6 @@ void host_config_record(const struct id *network)
 			.content = bytes_of(hash, sizeof hash),
 			.prepare = make_public});
 	if (error != 0 && error != ENOENT)
-		warn("cannot write '%s': %s; users who cannot read the configuration file get no local locks", path,
+		warn("cannot write '%s': %s; users who cannot read the configuration file cannot bootstrap a lock group", path,
 			strerror(error));
 }

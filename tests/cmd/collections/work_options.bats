@@ -30,7 +30,7 @@ evaluator() {
 
 @test "work and take end a job with a line feed, unless it has one or a NUL; -F raw is exact" {
 	local verb
-	gets() { # JOB INPUT [OPTION...]: the first two are for printf's %b
+	receives() { # JOB INPUT [OPTION...]: the first two are for printf's %b
 		printf %b "$1" | mosaik-pqueue push q 1 job -
 		# shellcheck disable=SC2086  # the verb has an option
 		mosaik-pqueue $verb q -W "$(scaled 60)" "${@:3}" -- cat >out
@@ -38,16 +38,16 @@ evaluator() {
 	}
 	replicas pqueue q a
 	for verb in take 'work -c 1'; do
-		gets 'a' 'a\n'
-		gets '' '\n'
-		gets 'a\nb' 'a\nb\n'
-		gets 'a\n' 'a\n' -F lines
-		gets 'a\0b' 'a\0b'
-		gets 'a' 'a' -F raw
-		MOSAIK_FRAMING=raw gets 'a' 'a'
-		gets 'a' 'a\0' -0
-		gets 'a' 'a\n' -j
-		gets 'a' '{"priority":1,"key":"job","value":"a"}\n' -F json
+		receives 'a' 'a\n'
+		receives '' '\n'
+		receives 'a\nb' 'a\nb\n'
+		receives 'a\n' 'a\n' -F lines
+		receives 'a\0b' 'a\0b'
+		receives 'a' 'a' -F raw
+		MOSAIK_FRAMING=raw receives 'a' 'a'
+		receives 'a' 'a\0' -0
+		receives 'a' 'a\n' -j
+		receives 'a' '{"priority":1,"key":"job","value":"a"}\n' -F json
 	done
 	printf 'a\0b' | mosaik-pqueue push q 1 job -
 	run -65 mosaik-pqueue take q -0 --attempts 1 -- touch ran

@@ -23,6 +23,7 @@
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
+#include "cmd/mosaik-bootstrap/pool_disk.h"
 #include "cmd/mosaik-bootstrap/pool_service.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
@@ -567,6 +568,9 @@ static void read_state(struct bootstrap *bootstrap)
 	disk_wait_begin(bootstrap->session.data, warn);
 	open_drain(bootstrap);
 	known_stores_file_open(&bootstrap->known, &bootstrap->session, bootstrap->drain ? bootstrap->home : "");
+	if (!bootstrap->settings.has_pool)
+		pool_disk_report_unserved(&bootstrap->session, bootstrap->data, bootstrap->key_lock >= 0 ||
+			(bootstrap->settings.data && bootstrap->drain));
 	disk_wait_end();
 }
 

@@ -18,6 +18,7 @@
 #include "io/os/directory_move.h"
 #include "io/os/file.h"
 #include "io/os/thread_pool.h"
+#include "node/known_stores.h"
 
 #define MEMORY_FILE "pool"
 #define PLACEMENT_FILE "placement"
@@ -103,6 +104,37 @@ void pool_disk_read_copies(const struct pool_disk *disk, struct pool_agent *agen
 	}
 	if (listing)
 		closedir(listing);
+}
+
+void pool_disk_report_unserved(struct session *session, const char *data, bool is_own)
+{
+	struct node *node = runtime_node(session->runtime);
+	char path[PATH_MAX], text[ENTRY_NAME_MAX + 1];
+	DIR *listing = opendir(data);
+	const struct dirent *entry;
+	size_t count = 0;
+	struct id group;
+
+	while (listing && (entry = readdir(listing)) != NULL) {
+		if (id_from_hex(entry->d_name, &group) != OK ||
+			snprintf(path, sizeof path, "%s/%s/" PLACEMENT_FILE, data, entry->d_name) >= (int)sizeof path ||
+			access(path, F_OK) != 0)
+			continue;
+		struct seen_store *seen = id_table_get(&node_known_stores(node)->stores, &group);
+
+		count++;
+		if (seen)
+			seen->is_placed = true;
+	}
+	if (listing)
+		closedir(listing);
+	if (count == 0 || !is_own)
+		return;
+	snprintf(text, sizeof text,
+		"the data directory has %zu placed store%s, but the daemon has no pool. Restart it with --pool", count,
+		count == 1 ? "" : "s");
+	warn("%s", text);
+	node_set_trouble(node, "no pool", text);
 }
 
 /* ---- in a thread ---- */

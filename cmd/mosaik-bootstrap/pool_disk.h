@@ -19,6 +19,12 @@ struct pool_disk {
 void pool_disk_read_memory(const struct pool_disk *disk, struct pool_memory *out);
 void pool_disk_read_copies(const struct pool_disk *disk, struct pool_agent *agent); /* also completes interrupted deletions */
 
+/*
+ * For a daemon without --pool: marks the known stores that `data` has as placed copies. Blocks.
+ * is_own: no other daemon uses that directory, so the copies are a fault of this node.
+ */
+void pool_disk_report_unserved(struct session *session, const char *data, bool is_own);
+
 /* Each runs in a thread, and ends with `done`. */
 void pool_disk_store(struct pool_disk *disk, const struct pool_placement *placement);
 void pool_disk_store_empty(struct pool_disk *disk, const struct pool_placement *placement); /* see pool_driver_ops */

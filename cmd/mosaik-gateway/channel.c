@@ -9,6 +9,7 @@
 #include "cmd/mosaik-gateway/channel_error.h"
 #include "cmd/shared/options/group_key.h"
 #include "cmd/shared/options/rules.h"
+#include "mesh/discovery/pool_note.h"
 
 /* All times are in msec. */
 #define IDLE_MAX 30000
@@ -165,6 +166,17 @@ static void request_catalog(struct channel *channel, msec now)
 	channel->catalog_due = msec_min(channel->catalog_due, now + CATALOG_PATIENCE);
 }
 
+static void look_for_daemons(struct channel_pool *pool)
+{
+	struct pool_note note;
+
+	if (pool->daemons == DAEMONS_LISTED)
+		pool->daemons = DAEMONS_GONE;
+	CATALOG_EACH (peer, catalog_client_catalog(pool->catalog))
+		if (pool_note_read(&peer->entry->card, &note))
+			pool->daemons = DAEMONS_LISTED;
+}
+
 /*
  * A failed incremental request only shows that its link has ended, so a full one follows. Only that, or an answer, lets a
  * search conclude that a group is missing.
@@ -175,6 +187,8 @@ static void on_catalog(struct channel_pool *pool, bool is_answered)
 
 	pool->fetched_at = catalog_client_now(pool->catalog);
 	pool->connected_until = is_answered ? pool->fetched_at + CATALOG_REFRESH + CHECK_TIMEOUT : 0;
+	if (is_answered)
+		look_for_daemons(pool);
 	source->is_partial = false;
 	source->ask_at = pool->fetched_at + CATALOG_REFRESH;
 	LIST_EACH_OF (struct channel, channel, place, &pool->channels)
@@ -345,14 +359,16 @@ msec channel_pool_tick(struct channel_pool *pool)
 	return msec_min(first ? (msec)first->key : MSEC_NEVER, source_late_at(&pool->catalog->fetch));
 }
 
-bool channel_pool_check(struct channel_pool *pool)
+const char *channel_pool_check(struct channel_pool *pool)
 {
 	struct catalog_client *catalog = pool->catalog;
 	msec now = catalog_client_now(catalog);
 
 	if (catalog->fetch.state == CATALOG_FETCH_IDLE && now >= pool->fetched_at + CHECK_INTERVAL)
 		catalog->due = catalog->fetch.ask_at = now;
-	return now < pool->connected_until;
+	if (now >= pool->connected_until)
+		return "the gateway reaches no node of its network";
+	return pool->daemons == DAEMONS_GONE ? "the gateway reaches no daemon of the pool" : NULL;
 }
 
 /* ---- users ---- */

@@ -32,6 +32,7 @@ struct channel_pool {
 	bool (*on_report)(struct channel_pool *pool, const struct node_fact *fact); /* returns whether it took the message */
 	msec fetched_at; /* when the last request for the catalog ended */
 	msec connected_until; /* until when its answer shows that the network can be reached */
+	enum { DAEMONS_NEVER_SEEN, DAEMONS_LISTED, DAEMONS_GONE } daemons; /* those with a pool, in the last answer */
 };
 
 struct channel { /* users may read it, and may use the client of a private one */
@@ -70,8 +71,8 @@ void channel_pool_init(struct channel_pool *pool, struct catalog_client *catalog
 void channel_pool_fini(struct channel_pool *pool); /* all users have left */
 void channel_pool_receive(struct channel_pool *pool); /* delivers the node's facts */
 msec channel_pool_tick(struct channel_pool *pool); /* call it last before the loop sleeps; returns when it is due again */
-/* Returns whether a node has answered recently. Frequent calls make the result more recent. */
-bool channel_pool_check(struct channel_pool *pool);
+/* Returns why the gateway cannot serve, as a static text, or NULL if it can. Frequent calls make the result more recent. */
+const char *channel_pool_check(struct channel_pool *pool);
 
 struct access_target channel_target(unsigned kind, const char *name);
 void channel_join(struct channel_pool *pool, const struct api_request *request, enum channel_use use,

@@ -191,12 +191,11 @@ static bool check_token(const struct token_grant *grant, const struct http_reque
 
 static void answer_health(struct gateway *gateway, struct http_exchange *exchange, const struct http_request *request)
 {
+	const char *obstacle = channel_pool_check(&gateway->runner.channels);
 	struct api_error error;
 
 	http_add_header(exchange, "Cache-Control", "no-store");
-	if (check_limits(gateway, request, &error) &&
-		(channel_pool_check(&gateway->runner.channels) ||
-			api_fail(&error, 503, "no-peer", "the gateway reaches no node of its network")))
+	if (check_limits(gateway, request, &error) && (!obstacle || api_fail(&error, 503, "no-peer", "%s", obstacle)))
 		http_respond(exchange, 200, API_JSON_TYPE, bytes_of_text("{\"status\":\"ok\"}\n"));
 	else
 		refuse(exchange, request, &error);
@@ -211,7 +210,7 @@ static void answer_document(struct gateway *gateway, struct http_exchange *excha
 		monitor_put(&gateway->runner.monitor,
 			(struct monitor_gauges){.requests = count_open(gateway),
 				.requests_max = gateway->settings.requests_max,
-				.is_connected = channel_pool_check(&gateway->runner.channels)},
+				.is_connected = channel_pool_check(&gateway->runner.channels) == NULL},
 			&text);
 	else
 		api_openapi_put(&text);

@@ -58,7 +58,8 @@ void records_read(struct network_view *view)
 	if (!placement_has_registry(catalog_client_catalog(view->client)))
 		return;
 	registry_reader_open(&reader, view->client, choose_level(&view->overview));
-	if (read_list(&reader, view))
+	view->overview.has_all_records = read_list(&reader, view);
+	if (view->overview.has_all_records)
 		find_buried(&reader, &view->overview);
 	registry_reader_close(&reader);
 }

@@ -245,6 +245,7 @@ static void observe(struct known_stores *known, const struct id *id, struct list
 		card->version.update <= store->version.update) {
 		return; /* its node is dead, but not suspected yet */
 	}
+	store->is_placed |= listing.origin.generation != 0;
 	if (!has_its_data(known, store, listing))
 		return;
 	known->changes += !has_listed(&store->listers, &card->peer, true);

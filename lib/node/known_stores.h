@@ -36,6 +36,7 @@ struct seen_store {
 	enum known_kind kind;
 	enum report_fate fate;
 	bool is_durable; /* it has data on disk, or is a daemon */
+	bool is_placed; /* not stored */
 	msec absent_since; /* wall clock; 0: a node lists it */
 	uint64_t revision; /* of the last catalog that listed it */
 	struct id listers; /* a Bloom filter of the nodes that have listed it */

@@ -413,6 +413,7 @@ static void add_absent(struct builder *builder)
 						.fate = seen->fate,
 						.cause = known_stores_cause(seen),
 						.is_durable = seen->is_durable,
+						.is_placed = seen->is_placed,
 						.seen = seen->version.update,
 						.age = known_stores_age(seen, wall)}});
 	}
@@ -429,7 +430,7 @@ static void add_producer(struct builder *builder, const struct producer *produce
 {
 	struct report_item item = {.kind = REPORT_PRODUCER,
 		.producer = {.stream = producer_stream(producer),
-			.records = producer_written(producer),
+			.records = producer_own_records(producer),
 			.subscribers = producer_subscribers(producer),
 			.waiting = producer_waiting(producer)}};
 	struct subscription_stats stats;

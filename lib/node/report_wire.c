@@ -117,7 +117,7 @@ static const struct report_field {
 		FIELD(receipt.is_stored)},
 	[REPORT_ABSENT] = {FIELD(absent.id), FIELD(absent.kind), FIELD(absent.name), FIELD_AS(AS_OPTIONAL_TEXT, absent.host),
 		FIELD(absent.peer), FIELD(absent.fate), FIELD(absent.is_durable), FIELD(absent.seen), FIELD(absent.age),
-		FIELD(absent.cause)},
+		FIELD(absent.cause), FIELD(absent.is_placed)},
 	[REPORT_REPLICA] = {FIELD(replica.group), FIELD(replica.run), FIELD(replica.phase), FIELD(replica.sole.history),
 		FIELD(replica.sole.since), FIELD(replica.sole.first), FIELD(replica.sole.reached)},
 };
@@ -133,7 +133,7 @@ static const uint8_t omissions[REPORT_KINDS][OMISSIONS_MAX] = {[REPORT_GROUP] = 
 	[REPORT_COUNTS] = {5},
 	[REPORT_BACKLOG] = {2, 4, 7, 10, 11},
 	[REPORT_HOLDER] = {1, 3, 6},
-	[REPORT_ABSENT] = {1},
+	[REPORT_ABSENT] = {1, 2},
 	[REPORT_GATE] = {2}};
 
 static size_t layout_size(enum report_kind kind)

@@ -34,7 +34,8 @@
  *      HOLDER      [22, the fields of BACKLOG, kind, fate, age, name or null, detail or null, version, epoch, dismissed lost,
  *                  dismissed failed, is copy, lost, failed and blocked of its groups]                 see holders.h
  *                  Further fields, if they have content: damaged files, sync time; then kept
- *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age, cause if any]   see known_stores.h
+ *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age]                 see known_stores.h
+ *                  Further fields, if they have content: cause; then is placed
  *      RECEIPT     [24, refused backlogs, refused absences, retried, is stored]   of the DISMISS messages on this link
  *      REPLICA     [25, group, run, phase, history, sole since, first, reached]   only in a POST; see own_replicas.h
  *      MEMORY      [26, limit, budget, used]                                 bytes; see service/memory_budget.h
@@ -70,6 +71,7 @@ enum fault_code {
 	FAULT_DISK_STALLED, /* a write that belongs to no store or spool does not finish */
 	FAULT_NO_EXPECT, /* require-expect keeps the replica from bootstrapping, and it has not joined a history */
 	FAULT_ARCHIVE, /* it lasts until the operator removes the archive */
+	FAULT_DISK_FULL, /* the data directory has no free space, whether or not a write waits */
 };
 
 enum backlog_kind { BACKLOG_GROUP, BACKLOG_SPOOL, BACKLOG_FILE, BACKLOG_QUEUE, BACKLOG_INBOX, BACKLOG_NODE, BACKLOG_KINDS };
@@ -197,7 +199,7 @@ struct report_group {
 
 struct report_producer {
 	struct id stream;
-	uint64_t records;              /* written */
+	uint64_t records;              /* see producer_own_records */
 	uint64_t subscribers, waiting; /* consumers that have a slot, and that wait for one */
 };
 
@@ -344,6 +346,7 @@ struct report_absent {
 	uint64_t seen;
 	msec age;
 	uint64_t cause; /* enum absence_cause */
+	bool is_placed;
 };
 
 /* A period in which one replica with a disk was the only voter. */

@@ -148,8 +148,7 @@ static void append_quota_advice(const struct participant *participant, char text
 	if (store_settings_of_kind(participant->options.kind) != 0) {
 		const struct store_info info = group_settings_info(participant->group);
 
-		if (!store_limits_replica_binds(&info))
-			edit = store_limits_raise(&info, SETTING_QUOTA, 0);
+		edit = store_limits_raise(&info, SETTING_QUOTA, 0);
 	}
 	snprintf(text + size, ENTRY_NAME_MAX - size, "%s", edit.named ? "run " : "restart this replica with a higher --quota");
 	if (edit.named)
@@ -178,6 +177,25 @@ void participant_memory_open(struct participant *participant, msec now)
 		participant->session->memory.find_at = now; /* the store has just mapped its file */
 	participant_memory_refresh(participant->session, now);
 	node_memory_set_quota(runtime_node(participant->session->runtime), &participant->id, participant->options.quota);
+}
+
+/* One fault stands for all stores of the process, including the lock group and the registry. */
+static void report_full_disk(const struct participant *participant, bool is_full)
+{
+	struct session *session = participant->session;
+	char text[ENTRY_NAME_MAX + 1];
+
+	if (is_full == session->memory.is_disk_full)
+		return;
+	session->memory.is_disk_full = is_full;
+	snprintf(text, sizeof text, "no space is left for the data in '%.200s'",
+		session->common->no_names ? "--data"
+			: session->data   ? session->data
+					  : participant->options.data);
+	if (is_full)
+		warn("%s", text);
+	node_set_fault(runtime_node(session->runtime), "free space",
+		(struct node_fault){FAULT_DISK_FULL, .text = is_full ? text : NULL});
 }
 
 /* Only for collections. A stream has its reserve instead (disk_reserve.h). */
@@ -216,11 +234,15 @@ void participant_memory_turn(struct participant *participant, msec now)
 		quota > 0 ? memory_budget_warning(group_memory_use(participant->group).state, quota, own->of_quota) : 0,
 		&own->of_quota);
 	divide_disk(participant);
+	if (group_disk(participant->group)->is_measured)
+		report_full_disk(participant, disk_budget_is_full(&all->disk, all->is_disk_full));
 }
 
 void participant_memory_close(struct participant *participant)
 {
 	participant->session->memory.stores_on_disk -= participant->store != NULL;
+	if (participant->session->memory.stores_on_disk == 0)
+		report_full_disk(participant, false);
 	set_warning(participant, &budget_warning, 0, &participant->memory.of_budget);
 	set_warning(participant, &quota_warning, 0, &participant->memory.of_quota);
 	set_warning(participant, &disk_warning, 0, &participant->memory.of_disk);

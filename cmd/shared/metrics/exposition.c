@@ -120,7 +120,7 @@ static const struct metric metrics[] = {
 	{REPORT_GROUP, "mosaik_store_term", "Raft term; grows with every election.", FIELD(item.group.status.term)},
 	{REPORT_GROUP, "mosaik_store_version", "Commands that were committed and applied on this node.",
 		FIELD(item.group.status.position)},
-	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", FIELD(item.group.entries)},
+	{REPORT_GROUP, "mosaik_store_entries", "Entries, jobs in any state, or retained records.", FIELD(item.group.entries)},
 	{REPORT_GROUP, "mosaik_store_crashes_tolerated", "Further voters that may fail without a loss of quorum.",
 		FIELD(survives)},
 	{REPORT_GROUP, "mosaik_store_disk_fault", "Whether the disk of this replica is full or stalled.", FIELD(disk_fault)},
@@ -138,7 +138,7 @@ static const struct metric metrics[] = {
 	{REPORT_GROUP, "mosaik_store_jobs_finished_total", "Jobs that were completed or taken.", FIELD(jobs_finished)},
 	{REPORT_GROUP, "mosaik_store_on_hold", "Whether the queue was paused with pause.", FIELD(on_hold)},
 	{REPORT_GROUP, "mosaik_store_locks_held", "Network-wide locks that have a holder.", FIELD(item.group.locks_held)},
-	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.",
+	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records that this producer or leader has written to the stream.",
 		FIELD(item.producer.records)},
 	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", FIELD(item.producer.subscribers)},
 	{REPORT_PRODUCER, "mosaik_produced_waiting", "Consumers that wait for a free slot.", FIELD(item.producer.waiting)},
@@ -448,7 +448,10 @@ static void print_write_times(const struct backlogs *backlogs, const struct cata
 	id_table_fini(&printed);
 }
 
-/* A clean departure has the value 0, so that the minimum over all daemons corrects one that has missed the goodbye. */
+/*
+ * A clean departure has the value 0, so that the minimum over all daemons corrects one that has missed the goodbye.
+ * A placed store has no such departure.
+ */
 static void print_absent(const struct id_table *table, FILE *out)
 {
 	char id[ID_SHORT_SIZE];
@@ -459,11 +462,12 @@ static void print_absent(const struct id_table *table, FILE *out)
 			out);
 	for (size_t i = 0; i < table->count; i++) {
 		const struct overview_absent *absent = table->slot[i].value;
+		bool is_missed = absent->fate == FATE_LEFT ? absent->is_placed : absent->fate < FATE_LEFT && absent->is_durable;
 
 		id_format_short(&table->slot[i].key, id);
 		print_label("mosaik_absent{kind", overview_absent_name(absent).kind, out);
 		print_label(",name", overview_absent_name(absent).name, out);
-		fprintf(out, ",id=\"%s\"} %d\n", id, absent->fate < FATE_LEFT && absent->is_durable);
+		fprintf(out, ",id=\"%s\"} %d\n", id, is_missed);
 	}
 }
 

@@ -32,6 +32,7 @@ struct session_memory {
 	uint64_t limit;              /* bytes; 0: not determined yet */
 	size_t stores_on_disk;       /* that are open */
 	struct disk_budget disk;
+	bool is_disk_full;           /* as last reported */
 };
 
 struct session {

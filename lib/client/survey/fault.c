@@ -5,7 +5,7 @@
 
 struct fault fault_read(const struct report_item *item)
 {
-	bool is_known = item->fault_code != FAULT_UNCODED && item->fault_code <= FAULT_ARCHIVE;
+	bool is_known = item->fault_code != FAULT_UNCODED && item->fault_code <= FAULT_DISK_FULL;
 
 	return (struct fault){is_known ? (enum fault_code)item->fault_code : FAULT_OTHER, item->fault_kind, item->fault_name,
 		item->trouble};

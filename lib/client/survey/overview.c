@@ -91,12 +91,14 @@ void overview_add_absent(struct id_table *table, const struct report_absent *ite
 		absent = memory_new(sizeof *absent);
 		id_table_put(table, &item->id, absent);
 	} else if (!overrules(item, absent)) {
+		absent->is_placed |= item->is_placed;
 		return;
 	}
 	*absent = (struct overview_absent){.kind = (enum known_kind)item->kind,
 		.fate = (enum report_fate)item->fate,
 		.cause = item->cause,
 		.is_durable = item->is_durable,
+		.is_placed = absent->is_placed || item->is_placed,
 		.peer = item->peer,
 		.seen = item->seen,
 		.age = item->age};

@@ -93,7 +93,7 @@ struct overview_absent {
 	enum known_kind kind;
 	enum report_fate fate;
 	uint64_t cause; /* enum absence_cause */
-	bool is_durable;
+	bool is_durable, is_placed;
 	struct id peer;
 	uint64_t seen;
 	msec age; /* MSEC_NEVER: unknown */
@@ -116,6 +116,7 @@ struct overview {      /* zero-initialised: empty */
 	struct id_table streams;     /* struct overview_stream */
 	struct id_table absent;      /* struct overview_absent; overview_judge adds dead voters */
 	struct id_table records; /* struct pool_record, by group id */
+	bool has_all_records; /* set by the owner that has added them */
 	msec began_at; /* wall clock; set by the owner that adds records: before it fetched the catalog */
 	struct backlogs backlogs; /* overview_judge sums them, and adds the queues and the streams without a report */
 	struct policy_census census; /* of the nodes; the owner may add its own policies */

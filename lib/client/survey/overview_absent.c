@@ -2,7 +2,7 @@
  * overview_absent.c - judges the stores, daemons and producers that nodes remember, and that the catalog no longer lists.
  *
  * Only a daemon, or something with data on disk, that has vanished without a goodbye or has failed is a problem.
- * Other departures are notes.
+ * So is a placed store, which should run until it is destroyed. Other departures are notes.
  */
 #include "client/survey/overview_internal.h"
 
@@ -33,6 +33,8 @@ static const struct problem_kind replaced_spool = {"replaced", OVERVIEW_DEGRADED
 	"start it with its former data directory, or run 'mosaik node dismiss STREAM'"};
 static const struct problem_kind vanished_older = {"absent", OVERVIEW_HEALTHY,
 	"its version does not report whether it had a spool; start it again, or run 'mosaik node dismiss STREAM'"};
+static const struct problem_kind unserved_placed = {"absent", OVERVIEW_UNAVAILABLE,
+	"it is a placed store, so start its hosts with --pool, or " DISMISS};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY, DISMISS};
 
 bool overview_is_absent(const struct overview *overview, const struct id *id)
@@ -116,10 +118,13 @@ void overview_add_dead_voter(struct overview *overview, const struct overview_vo
 	id_table_put(&overview->absent, &voter->peer, absent);
 }
 
-static const struct problem_kind *kind_of(const struct overview_absent *absent)
+/* If the registry was read, overview_judge_placed has reported each placed store that still exists. */
+static const struct problem_kind *kind_of(const struct overview *overview, const struct overview_absent *absent)
 {
 	if (absent->cause == ABSENCE_FAILURE)
 		return absent->kind == KNOWN_STORE ? &failed_store : &failed;
+	if (absent->is_placed && !overview->has_all_records)
+		return &unserved_placed;
 	if (absent->fate == FATE_LEFT)
 		return &stopped;
 	return !absent->is_durable ? &vanished_from_memory : absent->kind == KNOWN_STORE ? &vanished_store : &vanished;
@@ -127,7 +132,7 @@ static const struct problem_kind *kind_of(const struct overview_absent *absent)
 
 static void judge(struct overview *overview, const struct id *id, const struct overview_absent *absent)
 {
-	const struct problem_kind *kind = kind_of(absent);
+	const struct problem_kind *kind = kind_of(overview, absent);
 	const char *event = absent->fate == FATE_LEFT ? "was stopped" : "has vanished";
 	struct group_name name = overview_absent_name(absent);
 	char who[OVERVIEW_LABEL_SIZE], operand[ENTRY_NAME_MAX + 1];

@@ -695,9 +695,17 @@ static const struct problem_kind *kind_of_fault(enum fault_code code)
 {
 	if (code == FAULT_DISK_STALLED)
 		return &disk_stalled;
+	if (code == FAULT_DISK_FULL)
+		return &disk_full;
 	if (code == FAULT_ARCHIVE)
 		return &archive;
 	return code == FAULT_DUPLICATE ? &duplicate : code == FAULT_TICKET_FILE ? &ticket_file : &fault;
+}
+
+/* Whether the problem of a store already covers this fault. */
+static bool is_covered(enum fault_code code, bool has_disk_problem)
+{
+	return code == FAULT_NO_EXPECT || (has_disk_problem && (code == FAULT_DISK || code == FAULT_DISK_FULL));
 }
 
 static void judge_node(const struct judgement *judgement, const struct overview_node *node)
@@ -715,7 +723,7 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 	if (node->answer == SURVEY_TRUNCATED)
 		overview_add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
 	for (size_t i = 0; i < node->faults; i++)
-		if ((!has_disk_problem || node->fault[i]->code != FAULT_DISK) && node->fault[i]->code != FAULT_NO_EXPECT)
+		if (!is_covered(node->fault[i]->code, has_disk_problem))
 			overview_add_problem(judgement->overview, kind_of_fault(node->fault[i]->code), "%s: %.*s", who,
 				(int)node->fault[i]->text.size, (const char *)node->fault[i]->text.data);
 }

@@ -39,3 +39,8 @@ uint64_t disk_budget_claim(struct disk_budget *budget, struct disk_claim *claim,
 	budget->promised = to_others + u64_less(claim->need, claim->files);
 	return claim->files + u64_less(budget->free, to_others);
 }
+
+bool disk_budget_is_full(const struct disk_budget *budget, bool was_full)
+{
+	return budget->free < (was_full ? 2 : 1) * disk_budget_need(0);
+}

@@ -33,5 +33,7 @@ struct disk_budget {
 
 /* Replaces *claim, which starts as zero and must end as zero. Returns the space of that store. */
 uint64_t disk_budget_claim(struct disk_budget *budget, struct disk_claim *claim, struct disk_claim wanted);
+/* Whether not even an empty store has room. was_full: the previous result, which stays true until twice that room is free. */
+bool disk_budget_is_full(const struct disk_budget *budget, bool was_full);
 
 #endif

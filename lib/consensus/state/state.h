@@ -48,7 +48,7 @@ struct state_group {
 /* What a state contains, for reports. A figure that does not apply to the state is STATE_FIGURE_NONE. */
 #define STATE_FIGURE_NONE UINT64_MAX
 struct state_figures {
-	uint64_t entries;                /* what `len` prints */
+	uint64_t entries;                /* as in struct store_info */
 	uint64_t jobs_ready, jobs_running, jobs_failed;
 	uint64_t locks_held;
 	uint64_t next_offset;            /* of a stream */

@@ -8,12 +8,11 @@
 void collection_figures(const void *self, struct state_figures *out)
 {
 	const struct collection *collection = self;
-	uint64_t all = tree_count(&collection->tree);
 
-	out->entries = all;
+	out->entries = tree_count(&collection->tree);
 	if (collection->shape.kind != COLLECTION_PQUEUE)
 		return;
-	out->entries = out->jobs_ready = tree_count(&collection->order);
+	out->jobs_ready = tree_count(&collection->order);
 	out->jobs_age = (uint64_t)waits_longest(collection);
 	out->jobs_lost = collection->evictions;
 	out->jobs_finished = collection->mode != QUEUE_UNGOVERNED ? collection->finished : STATE_FIGURE_NONE;

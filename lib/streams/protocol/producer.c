@@ -304,6 +304,11 @@ uint64_t producer_written(const struct producer *producer)
 	return producer->next;
 }
 
+uint64_t producer_own_records(const struct producer *producer)
+{
+	return producer->next - (producer->past != NULL ? producer->past->next : 0);
+}
+
 size_t producer_subscribers(const struct producer *producer)
 {
 	return producer->subscriptions.count;

@@ -81,7 +81,8 @@ struct producer *producer_new(struct streams *streams, msec now, const struct pr
 void producer_free(struct streams *streams, struct producer *producer, struct outbox *out);
 
 struct id producer_stream(const struct producer *producer);
-uint64_t producer_written(const struct producer *producer);    /* records, from its start on, read by somebody or not */
+uint64_t producer_written(const struct producer *producer);    /* the next offset */
+uint64_t producer_own_records(const struct producer *producer);   /* without those of earlier runs and leaders */
 size_t producer_subscribers(const struct producer *producer);
 size_t producer_waiting(const struct producer *producer);     /* in line */
 /* Subscribers that lost their links, or died, and for which, or for whose successors, records are kept. */

@@ -17,18 +17,10 @@ static void print_raise(const struct remote *remote, const struct store_info *in
 
 void limit_advice_print_quota(struct remote *remote, uint64_t refused)
 {
-	char text[SETTING_TEXT_SIZE];
 	struct store_info info;
 
-	if (remote_settings_query(remote, QUERY_LOCAL, &info) != OK)
-		return;
-	if (store_limits_replica_binds(&info)) {
-		info.settings.quota = info.replica_quota;
-		inform("a replica is served with --quota %s; raise or remove that option, and restart the replica",
-			setting_text_format(&info.settings, SETTING_QUOTA, text));
-	} else {
+	if (remote_settings_query(remote, QUERY_LOCAL, &info) == OK)
 		print_raise(remote, &info, SETTING_QUOTA, refused);
-	}
 }
 
 void limit_advice_print_capacity(struct remote *remote, const struct push_conditions *push, uint64_t refused)

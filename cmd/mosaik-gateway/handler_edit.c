@@ -2,6 +2,7 @@
 #include "cmd/mosaik-gateway/handlers.h"
 
 #include "client/group/settings_edit.h"
+#include "cmd/shared/options/retention_text.h"
 
 struct edit_task {
 	enum { EDIT_READS, EDIT_PROPOSES } phase;
@@ -12,6 +13,20 @@ struct edit_task {
 static bool may_delete_backlog(const struct store_info *info, const struct store_settings *edit)
 {
 	return edit->keep.deletes_finished && !info->settings.keep.deletes_finished && info->entries > 0;
+}
+
+static bool keeps_other_limits(struct task *task, struct stream_retention present)
+{
+	const struct api_settings *edit = &task->request.settings;
+	char whole[RETENTION_TEXT_SIZE];
+
+	if (edit->force || !store_settings_has(&edit->given, SETTING_KEEP) ||
+		!stream_retention_drops_limit(edit->given.keep, present))
+		return true;
+	retention_text_format(stream_retention_complete(edit->given.keep, present), whole);
+	return api_fail(&task->error, 409, "would-lose",
+		"the edit would remove a limit that it does not name; to keep that limit, set 'keep' to '%s', or add 'force'",
+		whole);
 }
 
 static void step(struct task *task)
@@ -27,6 +42,8 @@ static void step(struct task *task)
 	if (error == OK && may_delete_backlog(&self->info, &task->request.settings.given)) {
 		api_fail(&task->error, 409, "not-empty",
 			"'unfinished' may delete the stream's records at once; use 'mosaik stream edit', which checks that");
+		task_finish(task);
+	} else if (error == OK && !keeps_other_limits(task, self->info.settings.keep)) {
 		task_finish(task);
 	} else if (error == OK) {
 		task_propose(task);

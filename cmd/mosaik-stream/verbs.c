@@ -8,6 +8,7 @@
 #include "cmd/shared/client/remote_settings.h"
 #include "cmd/shared/client/store_report.h"
 #include "cmd/shared/kinds/store_edit.h"
+#include "cmd/shared/options/retention_text.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "cmd/shared/options/printed.h"
@@ -128,7 +129,8 @@ static bool read_settings(struct stream_client *client, struct store_settings *o
 {
 	struct store_info info = {0};
 
-	client->status = store_edit_read(client->remote, client->invocation->settings->local ? QUERY_LOCAL : QUERY_STRONG, &info);
+	client->status = store_edit_read(client->remote, client->invocation->settings->local ? QUERY_LOCAL : QUERY_STRONG,
+		&info);
 	*out = info.settings;
 	return client->status == EXIT_YES;
 }
@@ -202,16 +204,12 @@ static bool warn_of_retention(struct stream_client *client, struct stream_retent
 }
 
 /* A group that started late or was moved forward has "finished" records that it never got, so their deletion needs --force. */
-static bool spares_finished(struct stream_client *client, struct stream_retention retention)
+static bool spares_finished(struct stream_client *client)
 {
 	struct stream_checkpoint group = {.version = 0};
 	uint64_t floor = client->info.next;
-	struct store_settings present;
 	struct bytes answer;
 
-	if (!retention.deletes_finished || client->invocation->settings->force || !read_settings(client, &present) ||
-		present.keep.deletes_finished)
-		return client->status == EXIT_YES;
 	while (verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_NEXT_GROUP, .id = group.name}, &answer) &&
 		answer.size > 0 && verbs_check(client, stream_checkpoint_decode(answer, &group)))
 		floor = u64_min(floor, stream_state_floor_of(group.bytes, client->info.first));
@@ -226,6 +224,35 @@ static bool spares_finished(struct stream_client *client, struct stream_retentio
 	return client->status == EXIT_YES;
 }
 
+static bool keeps_other_limits(struct stream_client *client, struct store_settings edit, struct stream_retention present)
+{
+	char text[RETENTION_TEXT_SIZE], whole[ADVICE_SIZE];
+
+	if (!stream_retention_drops_limit(edit.keep, present))
+		return true;
+	retention_text_format(present, text);
+	edit.keep = stream_retention_complete(edit.keep, present);
+	report("would-lose", NULL,
+		"stream '%s' has the retention '%s', and the edit would remove a limit that it does not name; "
+		"to keep that limit, run %s, or to remove it, add --force",
+		client->invocation->name, text, remote_settings_advise(client->remote, &edit, whole));
+	return false;
+}
+
+/* --force overrides both checks, so both print their error. */
+static bool may_replace_retention(struct stream_client *client, const struct store_settings *edit)
+{
+	struct store_settings present;
+
+	if (client->invocation->settings->force || !read_settings(client, &present))
+		return client->status == EXIT_YES;
+	bool keeps_limits = keeps_other_limits(client, *edit, present.keep);
+
+	if ((!edit->keep.deletes_finished || present.keep.deletes_finished || spares_finished(client)) && !keeps_limits)
+		client->status = EXIT_DATA;
+	return client->status == EXIT_YES;
+}
+
 /* A new retention first warns of the records that it deletes. */
 static int edit(const struct stream_invocation *invocation, const struct repair *repair)
 {
@@ -236,7 +263,7 @@ static int edit(const struct stream_invocation *invocation, const struct repair 
 		return store_edit(*repair);
 	if (verbs_connect(&client, invocation, ACCESS_SERVE) && client.info.intake == STREAM_IS_RESTORING)
 		verbs_report_rejected(&client);
-	if (client.status != EXIT_YES || !spares_finished(&client, settings->keep) ||
+	if (client.status != EXIT_YES || !may_replace_retention(&client, settings) ||
 		!warn_of_retention(&client, settings->keep))
 		return verbs_close(&client, NULL);
 	if (!(settings->named & store_settings_with(SETTING_IS_PLACED))) {

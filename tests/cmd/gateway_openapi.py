@@ -228,7 +228,10 @@ def use_pool(call: Gateway) -> None:
         call(f"{kind} info")
         call.request(f"/v1/{kind}/{{name}}/create.json", 200, options.get(kind, {}), "placed")
         call.request(f"/v1/{kind}/{{name}}/create.json", 200, {"if_absent": True, "replicas": 3}, "placed")
-        for edit in [{"keep": 60}, {"keep": "none"}] if kind == "stream" else [{"quota": 1 << 21}, {"quota": "none"}]:
+        edits = [{"quota": 1 << 21}, {"quota": "none"}]
+        if kind == "stream":
+            edits = [{"keep": 60, "force": True}, {"keep": "none"}]
+        for edit in edits:
             call.request(f"/v1/{kind}/{{name}}/edit.json", 200, edit, "placed")
             call.request(f"/v1/{kind}/{{name}}/info.json", 200, {}, "placed")
         call.request(f"/v1/{kind}/{{name}}/destroy.json", 200, {"force": True}, "placed")

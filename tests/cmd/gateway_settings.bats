@@ -24,7 +24,8 @@ info_has() { post 200 "$1/info" && jq -e "$2" <<<"$reply"; }
 	post 200 stream/orders/create '{"keep":1.5,"keep_bytes":1048576,"attempts":2}'
 	info_has stream/orders '[.first, .next, .keep, .attempts, .wanted_replicas] == [0, 0, "1500ms 1M", 2, 1]'
 	post 200 stream/orders/edit '{"attempts":3}'
-	post 200 stream/orders/edit '{"keep":"7d"}'
+	post 409 stream/orders/edit '{"keep":"7d"}' "*would-lose*'7d 1M'*"
+	post 200 stream/orders/edit '{"keep":"7d","force":true}'
 	info_has stream/orders '[.keep, .attempts] == ["7d", 3]'
 }
 

@@ -187,7 +187,7 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	entries key 1200 | mosaik-map load s
 	mosaik-backup save saved s
 	refused mosaik-backup restore saved s
-	[[ $output = *'a replica is served with --quota'* && $output != *' edit '* ]]
+	[[ $output = *'mosaik map edit s --quota none'* ]]
 	entries more 600 >input
 	eventually sh -c 'mosaik-map load s <input'
 }

@@ -131,13 +131,13 @@ has_all_alone() { # N FILE
 	megabytes 1 | publish
 	end TERM 1
 	keep=1K replica 1
-	eventually grep -q "has the retention 'all', not '1K'" 1.err
+	eventually grep -q "has the setting --keep 'all'.* --keep 1K" 1.err
 	prints "0 100" stream info -o first,next
 	stream keep 1M
 	for _ in 1 2 3 4 5; do megabytes 1 | publish; done
 	eventually bash -c '! ls d1/*/journal/*/00000000000000000000'
 	[ "$(stream info -o bytes)" -ge 1048576 ]
-	stream keep 1ms
+	stream keep 1ms --force
 	eventually journal_is_below 1 100
 }
 

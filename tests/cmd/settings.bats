@@ -17,7 +17,7 @@ declare -gA example=(
 	[on]='eu eu fast fast'
 	[quota]='1M 1048576 2G 2147483648'
 	[capacity]='10 10 20 20'
-	[keep]='7d 7d 1G 1G'
+	[keep]='7d 7d 30d 30d'
 	[attempts]='2 2 9 9'
 	[backoff]='30s..1h 30s..1h 2m 2m'
 )
@@ -134,11 +134,10 @@ is_restored() { shows "$1" "$2" "$2" "${edited:-$shown}"; }
 		use_example "$option"
 		shows "$kind" "$option" "$option" "$shown"
 		[ -n "$edited" ] || continue
-		mosaik "$kind" edit "$option" "${second[@]}" 2>>edit.err
+		mosaik "$kind" edit "$option" "${second[@]}"
 		shows "$kind" "$option" "$option" "$edited"
 	done
-	grep -F 'a replica is served with --quota 1M, which still applies' edit.err
-	shows pqueue quota replica_quota 1048576
+	shows pqueue quota replica_quota ''
 	[ "$(mosaik pqueue info capacity -j -o capacity,founding_capacity)" = '{"capacity":20,"founding_capacity":10}' ]
 	run -65 mosaik pqueue edit quota --replicas 3
 }
@@ -264,15 +263,21 @@ is_restored() { shows "$1" "$2" "$2" "${edited:-$shown}"; }
 	shows map s replicas 1
 }
 
-@test "a replica's own quota and retention get advice that applies to them" {
+@test "a replica's own quota gets advice, and an edit keeps the limits of a retention" {
 	ready mosaik-bootstrap --data h1 --expect 1 --serve 'map s --quota 64K' --serve 'stream s --keep 7d --keep 1G' \
 		>/dev/null 2>h1.err
 	run -75 --separate-stderr mosaik map put s key "$(printf '%070000d' 0)" -w "$(scaled 20)"
-	[[ $stderr == *'a replica is served with --quota 64K'* && $stderr != *' edit '* ]]
-	mosaik stream keep s 1h -w "$(scaled 20)"
-	eventually grep 'applies only to a new stream' h1.err
-	advised "$(cat h1.err)"
+	shows map s replica_quota 65536
+	advised "$stderr"
+	mosaik map put s key "$(printf '%070000d' 0)"
+	run -65 mosaik stream keep s 2G -w "$(scaled 20)"
+	run -65 --separate-stderr mosaik stream edit s --keep 1h --attempts 2
 	shows stream s keep '7d 1G'
+	advised "$stderr"
+	shows stream s keep '1h 1G'
+	shows stream s attempts 2
+	mosaik stream edit s --keep 2G --force
+	shows stream s keep 2G
 }
 
 @test "the stores of an old version can be edited before the end of the upgrade" {

@@ -48,7 +48,8 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	has_info first,keep '0 all'
 	mosaik stream keep orders unfinished 7d 1G --force
 	eventually has_info first,keep '3 unfinished 7d 1G'
-	mosaik stream edit orders --keep unfinished
+	run -65 mosaik stream edit orders --keep 30d --keep 2G
+	mosaik stream edit orders --keep unfinished --force
 	mosaik stream delete-group orders slow
 	has_info first 8
 	mosaik stream delete-group orders fast

@@ -1,6 +1,8 @@
 /* fuzz_store_settings.c - decodes the settings of a store. Accepted settings survive an encoding, and an edit. */
+#include "consensus/state/served_options.h"
 #include "consensus/state/settings_wire.h"
 #include "core/base/check.h"
+#include "core/base/id.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,6 +26,25 @@ static void decode_messages(struct bytes input)
 	buffer_fini(&encoded);
 }
 
+/* The hash is appended here, because no mutation would find it. */
+static void decode_options(struct bytes input)
+{
+	const struct id hash = id_hash(input);
+	struct served_options options, again;
+	struct buffer stored = {0};
+
+	buffer_append(&stored, input);
+	buffer_append(&stored, bytes_of(hash.byte, ID_SIZE));
+	if (served_options_decode(buffer_bytes(&stored), &options) == OK) {
+		buffer_clear(&stored);
+		served_options_encode(&options, &stored);
+		enum error error = served_options_decode(buffer_bytes(&stored), &again);
+
+		ASSERT(error == OK && store_settings_equal(&options.disputed, &again.disputed) && options.since == again.since);
+	}
+	buffer_fini(&stored);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct store_settings edited = store_settings_defaults("stream");
@@ -31,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct buffer encoded = {0};
 
 	decode_messages(bytes_of(data, size));
+	decode_options(bytes_of(data, size));
 	if (store_settings_decode(bytes_of(data, size), &read) != OK)
 		return 0;
 	store_settings_put(&encoded, &read);

@@ -25,6 +25,7 @@ const struct api_rule *api_settings_rules(void)
 	}
 	rules[API_SETTINGS_KEEP_BYTES] = (struct api_rule){"keep_bytes", SYNTAX_NUMBER, 1, API_NUMBER_MAX};
 	rules[API_SETTINGS_IF_ABSENT] = *api_body_rule(API_IF_ABSENT);
+	rules[API_SETTINGS_FORCE] = *api_body_rule(API_FORCE);
 	return rules;
 }
 
@@ -40,7 +41,10 @@ struct api_form api_settings_create_form(const char *kind)
 
 struct api_form api_settings_edit_form(const char *kind)
 {
-	return form_of(store_settings_of_kind(kind) & store_settings_with(SETTING_IS_EDITABLE));
+	const uint32_t settings = store_settings_of_kind(kind) & store_settings_with(SETTING_IS_EDITABLE);
+
+	return (struct api_form){0,
+		form_of(settings).optional | (settings & SETTING_BIT(SETTING_KEEP) ? API_BIT(API_SETTINGS_FORCE) : 0)};
 }
 
 /* Appends the value as it would be typed on the command line, and a NUL. */
@@ -118,5 +122,6 @@ bool api_settings_read(struct bytes object, const char *kind, struct api_form fo
 		if (member[setting].name && !read_setting(kind, setting, member[setting].json, &out->given, error))
 			return false;
 	out->if_absent = member[API_SETTINGS_IF_ABSENT].name != NULL;
+	out->force = member[API_SETTINGS_FORCE].name != NULL;
 	return !keep_bytes->name || add_keep_bytes(keep_bytes->number, &out->given, error);
 }

@@ -1,5 +1,5 @@
 /*
- * api_settings.h - the bodies of `create` and `edit`. Their members are the rows of store_settings.h, and two more.
+ * api_settings.h - the bodies of `create` and `edit`. Their members are the rows of store_settings.h, and three more.
  *
  * A string is read like the value of the setting's option. A number is in entries, bytes or seconds.
  */
@@ -12,11 +12,12 @@
 /* These members continue after `enum setting`. */
 #define API_SETTINGS_KEEP_BYTES SETTINGS
 #define API_SETTINGS_IF_ABSENT (SETTINGS + 1)
-#define API_SETTINGS_MEMBERS (SETTINGS + 2)
+#define API_SETTINGS_FORCE (SETTINGS + 2)
+#define API_SETTINGS_MEMBERS (SETTINGS + 3)
 
 struct api_settings {
 	struct store_settings given;
-	bool if_absent;
+	bool if_absent, force;
 };
 
 const struct api_rule *api_settings_rules(void); /* static; it has API_SETTINGS_MEMBERS rows */

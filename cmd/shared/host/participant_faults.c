@@ -15,6 +15,7 @@
 #include "consensus/member/group_admission.h"
 #include "consensus/member/group_annex.h"
 #include "consensus/member/group_role.h"
+#include "consensus/member/group_settings.h"
 #include "disk/raftlog/store.h"
 #include "node/store_schedule.h"
 
@@ -57,7 +58,9 @@ void participant_faults_append_edit(const struct participant *participant, const
 	const char *kind = participant->options.kind, *name = participant->options.name, *key = participant->options.key_path;
 	const size_t size = strlen(text), used = strlen(kind) + strlen(name) + sizeof " '' " + size;
 	/* A fault stays, and a namesake may appear meanwhile, so the command always has the id. */
-	struct edited_store store = {kind, name, &participant->id, key};
+	struct edited_store store = {kind, name, &participant->id, key,
+		store_settings_has(edit, SETTING_KEEP) &&
+			stream_retention_drops_limit(edit->keep, group_settings_info(participant->group).settings.keep)};
 	char command[ADVICE_SIZE];
 
 	if (used + strlen(setting_text_edit_command_of(&store, edit, command)) > ENTRY_NAME_MAX && key)
@@ -372,6 +375,8 @@ void participant_faults_measure(struct participant *participant)
 	struct group_disk disk = *group_disk(participant->group);
 
 	disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
+	if (disk.is_measured)
+		participant->session->memory.disk.free = disk.free;
 	group_set_disk(participant->group, &disk);
 }
 

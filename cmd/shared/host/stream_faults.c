@@ -5,8 +5,6 @@
 #include <stdio.h>
 
 #include "cmd/shared/options/notice.h"
-#include "cmd/shared/options/retention_text.h"
-#include "cmd/shared/options/setting_text.h"
 #include "consensus/member/group_annex.h"
 #include "consensus/member/group_settings.h"
 #include "consensus/state/store_limits.h"
@@ -149,29 +147,6 @@ static void report_held_spools(struct stream_faults *faults, msec now, enum stre
 	}
 }
 
-static void report_retention(struct stream_faults *faults)
-{
-	struct stream_retention retention = stream_state_summary(group_state(faults->participant->group))->retention;
-	char in_force[RETENTION_TEXT_SIZE], configured[RETENTION_TEXT_SIZE], command[ADVICE_SIZE];
-	const struct store_settings edit = {SETTING_BIT(SETTING_KEEP), .keep = faults->configured};
-
-	/* A placed stream has no option that could be corrected. */
-	if (participant_generation(faults->participant) == 0 && !stream_retention_equal(retention, faults->in_force) &&
-		!stream_retention_equal(retention, faults->configured)) {
-		const struct participant *participant = faults->participant;
-		const struct edited_store store = {STREAM_KIND, participant->options.name, &participant->id,
-			participant->options.key_path};
-
-		retention_text_format(retention, in_force);
-		retention_text_format(faults->configured, configured);
-		warn("stream '%s' has the retention '%s', not '%s': --keep applies only to a new stream, "
-		     "and %s changes it",
-			faults->participant->options.name, in_force, configured,
-			setting_text_edit_command_of(&store, &edit, command));
-	}
-	faults->in_force = retention;
-}
-
 /*
  * An archive appears with a new incarnation, or with an archived tail. The directory is then watched until the operator has
  * removed all of them.
@@ -217,8 +192,6 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 	else
 		report_archives(faults, now, status.archived);
 	report_held_spools(faults, now, status.intake);
-	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
-		report_retention(faults);
 	bool is_copying = status.to_copy > 0 ||
 		(faults->is_copying && group_annex_view(faults->participant->group).needs_snapshot);
 

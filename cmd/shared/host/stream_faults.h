@@ -7,11 +7,10 @@
 #include "disk/journal/replica_journal.h"
 #include "streams/replica/stream_replica.h"
 
-/* What was last reported. The caller sets the first three fields, and zeroes the rest. */
+/* What was last reported. The caller sets the first two fields, and zeroes the rest. */
 struct stream_faults {
 	const struct participant *participant;
 	const struct replica_journal *files;
-	struct stream_retention configured, in_force;
 	struct stream_replica_status status;
 	enum stream_intake intake;
 	uint64_t incarnation;

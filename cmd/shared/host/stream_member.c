@@ -67,7 +67,7 @@ int stream_member_open(struct participant *participant, struct group *group, voi
 	member->files = files;
 	member->replica = stream_replica_new(&replica, runtime_now(runtime));
 	member->readers = (struct stream_readers){.group = group, .replica = member->replica};
-	member->faults = (struct stream_faults){participant, files, .configured = options->retention};
+	member->faults = (struct stream_faults){participant, .files = files};
 	const struct delivery_options delivery = {runtime_node(runtime), participant->options.name, .retry = options->retry};
 
 	if (!stream_readers_open(&member->readers, runtime_now(runtime), delivery, participant->options.policy)) {
@@ -135,6 +135,12 @@ static msec ready_check_due(const struct stream_member *member)
 	const struct stream_replica_status *status = &member->faults.status;
 
 	return status->intake != STREAM_IS_STARTING && status->to_copy == 0 ? member->ready_check_at : MSEC_NEVER;
+}
+
+void stream_member_set_hold(struct stream_member *member, bool holds)
+{
+	if (member)
+		stream_replica_set_hold(member->replica, holds);
 }
 
 void stream_member_turn(struct stream_member *member, msec now)

@@ -26,6 +26,7 @@ void stream_member_close(struct stream_member *member); /* for participant_optio
 
 /* Returns whether it has consumed the fact. It consumes no fact of the group. */
 bool stream_member_fact(struct stream_member *member, msec now, const struct node_fact *fact);
+void stream_member_set_hold(struct stream_member *member, bool holds); /* see stream_replica_set_hold */
 void stream_member_turn(struct stream_member *member, msec now);
 msec stream_member_deadline(const struct stream_member *member);
 /* Whether it needs no turn until its deadline, its next fact or an input of its group. True for NULL. */

@@ -5,8 +5,6 @@
 #include "cmd/shared/client/remote_settings.h"
 #include "cmd/shared/client/store_report.h"
 #include "cmd/shared/kinds/placed_line.h"
-#include "cmd/shared/options/setting_text.h"
-#include "consensus/state/store_limits.h"
 
 _Noreturn static void refuse_empty(const char *kind)
 {
@@ -20,21 +18,6 @@ _Noreturn static void refuse_empty(const char *kind)
 		buffer_append(&options, bytes_of_text(setting_rows[setting].name));
 	}
 	usage_error("edit needs at least one of these options:%.*s", (int)options.size, (const char *)options.data);
-}
-
-static int warn_of_replica_quota(struct remote *remote)
-{
-	struct store_settings own = {0};
-	char text[SETTING_TEXT_SIZE];
-	struct store_info info;
-	int status = remote_settings_read(remote, &info);
-
-	if (status != EXIT_YES || !store_limits_replica_binds(&info) || info.replica_quota == info.settings.quota)
-		return status;
-	store_settings_set_number(&own, SETTING_QUOTA, info.replica_quota);
-	warn("a replica is served with --quota %s, which still applies; remove that option, and restart the replica",
-		setting_text_format(&own, SETTING_QUOTA, text));
-	return EXIT_YES;
 }
 
 static int edit_placement(const struct repair *repair)
@@ -57,11 +40,8 @@ int store_edit(struct repair repair)
 	wanted.permission = ACCESS_SERVE;
 	wanted.is_brief = true;
 	struct remote *remote = remote_find(&wanted);
-	int status = remote_settings_edit(remote, edit);
 
-	if (status == EXIT_YES && store_settings_has(edit, SETTING_QUOTA))
-		status = warn_of_replica_quota(remote);
-	return remote_free(remote, status);
+	return remote_free(remote, remote_settings_edit(remote, edit));
 }
 
 int store_edit_scale(struct repair repair)

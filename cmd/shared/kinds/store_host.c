@@ -12,14 +12,17 @@ static int attach_stream(void *self, struct group *group, void *files)
 	const struct store_settings *settings = &host->line.settings;
 	const struct stream_member_options options = {settings->keep,
 		retry_policy_merge(store_settings_retry_policy(settings), retry_policy_of_groups)};
+	int status = stream_member_open(&host->participant, group, files, &options, &host->stream);
 
-	return stream_member_open(&host->participant, group, files, &options, &host->stream);
+	stream_member_set_hold(host->stream, host->line.generation == 0); /* until its options are read */
+	return status;
 }
 
-static void detach_stream(void *self)
+static void detach(void *self)
 {
 	struct store_host *host = self;
 
+	options_file_close(&host->options, &host->participant);
 	stream_member_close(host->stream);
 	host->stream = NULL;
 }
@@ -30,7 +33,7 @@ struct participant_options store_host_options(struct store_host *host)
 
 	options.annex = host->line.family == FAMILY_STREAM ? &stream_member_files : NULL;
 	options.attach = attach_stream;
-	options.detach = detach_stream;
+	options.detach = detach;
 	return options;
 }
 
@@ -40,8 +43,30 @@ bool store_host_fact(struct store_host *host, msec now, const struct node_fact *
 	return stream_member_fact(host->stream, now, fact) || participant_fact(&host->participant, now, fact, out);
 }
 
+static bool has_caught_up(const struct store_host *host)
+{
+	const struct group *group = host->participant.group;
+
+	if (host->line.family == FAMILY_STREAM)
+		return stream_member_is_ready(host->stream);
+	return host->participant.is_online && !group_role_awaits_replay(group) &&
+		group_role_readiness(group) != READINESS_BEHIND;
+}
+
+static void turn_options(struct store_host *host, msec now)
+{
+	bool has_settings = host->line.family == FAMILY_COLLECTION || host->line.family == FAMILY_STREAM;
+
+	if (!has_settings || !host->participant.group || host->participant.session->leaving)
+		return;
+	options_file_turn(&host->options, &host->participant, now, host->line.given | SETTING_BIT(SETTING_KEEP),
+		options_file_awaits_store(&host->options) && has_caught_up(host));
+	stream_member_set_hold(host->stream, options_file_holds_records(&host->options, &host->participant));
+}
+
 void store_host_turn(struct store_host *host, msec now)
 {
+	turn_options(host, now);
 	if (host->line.family == FAMILY_COLLECTION && host->line.shape.kind == COLLECTION_PQUEUE &&
 		host->participant.is_online && now >= host->sample_at)
 		job_ages_keep(&host->participant, now, &host->sample_at);

@@ -2,6 +2,7 @@
 #ifndef CMD_STORE_HOST_H
 #define CMD_STORE_HOST_H
 
+#include "cmd/shared/host/options_file.h"
 #include "cmd/shared/kinds/store_line.h"
 
 /* The owner sets `line`, and opens `participant` with store_host_options. The struct must not be moved. */
@@ -9,6 +10,7 @@ struct store_host {
 	struct store_line line; /* first: see store_line_options */
 	struct participant participant;
 	struct stream_member *stream; /* NULL: it is closed, or is no stream */
+	struct options_file options;
 	msec sample_at; /* a queue: when the ages of its jobs are stored next; 0: they are not restored yet */
 };
 

@@ -145,6 +145,7 @@ struct store_line store_line_new(const struct store_identity *identity)
 		.lease_span = kinds[at].lease_span};
 
 	store_settings_apply(&line.settings, &identity->settings);
+	line.given = identity->settings.named;
 	families[line.family].describe(&line, identity);
 	return line;
 }

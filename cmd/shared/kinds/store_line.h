@@ -39,6 +39,7 @@ struct store_line {
 	const struct ticket_policy *policy; /* borrowed, or own_policy; NULL: none */
 	struct ticket_policy *own_policy;
 	char *rules; /* the texts of own_policy, one on each line */
+	uint32_t given; /* SETTING_BIT of the settings that are no defaults; a stream always has its --keep too */
 	struct log_retention keep; /* of a log */
 	enum { LOG_HAS_NO_READER, LOG_IS_PRINTED, LOG_HAS_MACHINE } reader;
 	char **argv; /* that state machine, for the daemon; ends with NULL; NULL: none */

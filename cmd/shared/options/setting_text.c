@@ -232,6 +232,8 @@ const char *setting_text_edit_command_of(const struct edited_store *store, const
 		if (store_settings_has(settings, setting))
 			append_unquoted(&line,
 				ADVICE(" --%s %s", setting_rows[setting].name, setting_text_format(settings, setting, value)));
+	if (store->needs_force)
+		buffer_append(&line, bytes_of_text(" --force"));
 	if (store->group) {
 		id_format_short(store->group, id);
 		append_unquoted(&line, ADVICE(" --id %s", id));

@@ -31,6 +31,7 @@ struct edited_store {
 	const char *kind, *name;
 	const struct id *group; /* for --id; NULL: none */
 	const char *key_path; /* for -k; NULL: none */
+	bool needs_force;
 };
 
 const char *setting_text_edit_command_of(const struct edited_store *store, const struct store_settings *settings,

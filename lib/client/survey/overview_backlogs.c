@@ -22,7 +22,7 @@
 
 static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " ROW_DISMISS};
 static const struct problem_kind lost_replicated = {"lost", OVERVIEW_DEGRADED,
-	"start its consumers, or raise the retention, at most with 'mosaik stream edit STREAM --keep all'; "
+	"start its consumers, or raise its size or age limit with 'mosaik stream edit STREAM --keep LIMIT'; "
 	"then run " STREAM_DISMISS};
 static const struct problem_kind lost_jobs = {"lost", OVERVIEW_DEGRADED,
 	"its capacity has evicted them; add workers, and then run 'mosaik pqueue dismiss STORE'"};

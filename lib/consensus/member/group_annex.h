@@ -68,6 +68,7 @@ struct annex_view {
 struct annex_view group_annex_view(const struct group *group);
 /* Iterates over the connected members of our history. *cursor starts at 0. */
 bool group_annex_next_peer(const struct group *group, size_t *cursor, struct member *out);
+uint64_t group_annex_peer_capabilities(const struct group *group, const struct id *peer); /* wire/skill.h; 0: unknown */
 void group_annex_transfer(struct group *group, msec now, const struct id *to); /* hands leadership to this voter */
 /*
  * A member that needs a snapshot cannot compare its log with the leader's. It accepts one only after the owner has compared

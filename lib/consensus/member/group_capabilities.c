@@ -56,6 +56,11 @@ void group_peer_capabilities(struct group *group, msec now, const struct id *pee
 	group_meeting_soon(group);
 }
 
+uint64_t group_annex_peer_capabilities(const struct group *group, const struct id *peer)
+{
+	return recorded(group, peer, 0);
+}
+
 static uint64_t shared_by(const struct group *group, const struct voters *voters)
 {
 	uint64_t skills = UINT64_MAX;

@@ -24,7 +24,7 @@ const struct logged_settings *group_settings_logged(const struct group *group)
 struct store_info group_settings_info(const struct group *group)
 {
 	const struct replica *replica = &group->replica;
-	struct store_info info = {.replica_quota = is_placed(group) ? 0 : own_quota(group),
+	struct store_info info = {.replica_quota = group_settings_has_own_quota(group) ? own_quota(group) : 0,
 		.generation = group_role_generation(group),
 		.index = replica->settings.index,
 		.is_editable = true};
@@ -43,6 +43,11 @@ uint64_t group_settings_index(const struct group *group, uint64_t *changed)
 	(void)raft_configuration(group->raft, group->replica.index, changed);
 	*changed = u64_max(*changed, group->replica.settings.index);
 	return group->replica.index;
+}
+
+bool group_settings_has_own_quota(const struct group *group)
+{
+	return !is_placed(group) && !store_settings_has(&group->replica.settings.values, SETTING_QUOTA);
 }
 
 uint64_t group_settings_quota(const struct group *group)

@@ -14,6 +14,7 @@ const struct logged_settings *group_settings_logged(const struct group *group); 
 struct store_info group_settings_info(const struct group *group); /* O(1); the state must have settings */
 /* Returns the applied index. *changed: the index of the last change of the settings or the voters up to there. */
 uint64_t group_settings_index(const struct group *group, uint64_t *changed);
+bool group_settings_has_own_quota(const struct group *group); /* it is served, and no edit has replaced its --quota */
 /* Bytes; UINT64_MAX: none. The own quota of a served replica is not included, because it is part of its ceiling. */
 uint64_t group_settings_quota(const struct group *group);
 

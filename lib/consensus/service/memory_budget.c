@@ -108,10 +108,10 @@ static uint64_t left_at_voters(const struct hosted *hosted, const struct id_tabl
 	return least;
 }
 
-/* The quota of a placed store is the same at every replica, so none announces it as its ceiling. */
+/* The quota of a placed or edited store is the same at every replica, so none announces it as its ceiling. */
 static uint64_t own_quota(const struct hosted *hosted)
 {
-	return hosted->quota > 0 && group_role_generation(hosted->group) == 0 ? hosted->quota : UINT64_MAX;
+	return hosted->quota > 0 && group_settings_has_own_quota(hosted->group) ? hosted->quota : UINT64_MAX;
 }
 
 void memory_budget_divide(struct groups *groups)
@@ -238,11 +238,11 @@ void memory_budget_update(struct hosted *hosted)
 	*old = use;
 	charge(hosted, &use);
 	memory_overflow_review(hosted);
-	bool is_adopted = hosted->quota > 0 && group_role_generation(hosted->group) != 0;
+	bool is_overridden = hosted->quota > 0 && !group_settings_has_own_quota(hosted->group);
 
-	if (is_adopted) /* the ceiling may still be the quota of its serve line */
+	if (is_overridden) /* the ceiling may still be the quota of its serve line */
 		hosted->quota = 0;
-	if (groups->memory_drift > DRIFT_MAX || have_voters_changed || is_adopted)
+	if (groups->memory_drift > DRIFT_MAX || have_voters_changed || is_overridden)
 		memory_budget_divide(groups);
 }
 

@@ -18,6 +18,9 @@ static bool change(struct logged_settings *logged, const struct state *state, ui
 
 	store_settings_apply(&logged->values, &kept);
 	logged->index = index;
+	SETTING_EACH (setting)
+		if (store_settings_has(edit, setting))
+			logged->named_at[setting] = index;
 	return true;
 }
 

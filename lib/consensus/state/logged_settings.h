@@ -18,6 +18,7 @@ struct logged_settings {
 	struct store_settings values; /* without the retention, which is part of a stream's state */
 	uint64_t index; /* of the entry that last changed them */
 	uint64_t edits; /* how many of the history's commands were edits, including rejected ones */
+	uint64_t named_at[SETTINGS]; /* the index of the last entry that named each; 0: none since the loaded snapshot */
 };
 
 bool logged_settings_is_edit(const struct state *state, struct bytes command); /* false if the state has no settings */

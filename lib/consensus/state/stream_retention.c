@@ -1,12 +1,32 @@
 /* stream_retention.c - see stream_retention.h. */
 #include "consensus/state/stream_retention.h"
 
+#include "core/base/minmax.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 
 bool stream_retention_equal(struct stream_retention a, struct stream_retention b)
 {
 	return a.bytes == b.bytes && a.age == b.age && a.deletes_finished == b.deletes_finished;
+}
+
+struct stream_retention stream_retention_longest(struct stream_retention a, struct stream_retention b)
+{
+	return (struct stream_retention){u64_max(a.bytes, b.bytes), msec_max(a.age, b.age),
+		a.deletes_finished && b.deletes_finished};
+}
+
+struct stream_retention stream_retention_complete(struct stream_retention wanted, struct stream_retention present)
+{
+	if (stream_retention_equal(wanted, STREAM_KEEP_ALL))
+		return wanted;
+	return (struct stream_retention){wanted.bytes != UINT64_MAX ? wanted.bytes : present.bytes,
+		wanted.age != MSEC_NEVER ? wanted.age : present.age, wanted.deletes_finished || present.deletes_finished};
+}
+
+bool stream_retention_drops_limit(struct stream_retention wanted, struct stream_retention present)
+{
+	return !stream_retention_equal(stream_retention_complete(wanted, present), wanted);
 }
 
 struct stream_retention stream_retention_limits(struct stream_retention retention)

@@ -36,7 +36,11 @@ struct stream_peer_status {
 	uint64_t copied; /* the number of records that it has copied since its start; 0 if it never votes */
 	msec wall;
 	bool is_full, is_copying;
-	struct stream_retention retention; /* from the sender's configuration */
+	/*
+	 * What the sender holds (stream_replica_set_hold), or STREAM_KEEP_LEAST. It is the configured retention if `end` is 0, or
+	 * if the sender lacks SKILL_V0_9.
+	 */
+	struct stream_retention retention;
 };
 
 struct stream_peer_message {

@@ -40,6 +40,8 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall);
 msec stream_replica_deadline(const struct stream_replica *replica);
 /* Whether it waits for memory. Any other user of the account can then change its deadline. */
 bool stream_replica_awaits_memory(const struct stream_replica *replica);
+/* While it holds and is connected, the leader deletes no record that options.retention keeps. At first it does not hold. */
+void stream_replica_set_hold(struct stream_replica *replica, bool holds);
 void stream_replica_on_fact(struct stream_replica *replica, msec now, const struct group_fact *fact); /* every one; borrowed */
 
 /* ---- for consumers ---- */

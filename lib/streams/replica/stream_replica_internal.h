@@ -123,6 +123,7 @@ struct stream_replica {
 	msec announce_at;
 	struct stream_gate gate;
 	bool is_proposing;
+	struct stream_retention held; /* see stream_replica_set_hold; all zero: it does not hold */
 	bool is_paced; /* it holds its proposals back, so that another replica can catch up */
 	msec pace_at; /* when that changes next; MSEC_NEVER: no replica needs it */
 	msec propose_at, transfer_at; /* not before */
@@ -214,8 +215,9 @@ void stream_voters_turn(struct stream_replica *replica);
 /* stream_replica_clock.c */
 void stream_clock_load(struct stream_replica *replica);
 void stream_clock_observe(struct stream_replica *replica, const struct annex_view *view, msec wall);
-/* Returns whether the retention deletes records now, and then sets the command for that. */
-bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, struct stream_command *out);
+/* Returns whether the retention deletes records now that `held` does not keep, and then sets the command for that. */
+bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, struct stream_retention held,
+	struct stream_command *out);
 
 /* stream_replica_fetch.c */
 void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request); /* ignores a duplicate */

@@ -9,6 +9,7 @@
  */
 #include "core/base/minmax.h"
 #include "consensus/member/group_role.h"
+#include "core/wire/skill.h"
 #include "streams/replica/stream_replica_internal.h"
 
 #define PROPOSE_EVERY 100 /* msec */
@@ -168,6 +169,21 @@ bool stream_voters_await_upgrade(const struct stream_replica *replica)
 	return needs != 0 && (needs & ~group_capabilities(replica->options.group)) != 0;
 }
 
+static struct stream_retention own_hold(const struct stream_replica *replica)
+{
+	return replica->held.bytes > 0 ? replica->held : STREAM_KEEP_LEAST;
+}
+
+void stream_replica_set_hold(struct stream_replica *replica, bool holds)
+{
+	const struct stream_retention held = holds ? replica->options.retention : (struct stream_retention){0};
+
+	if (stream_retention_equal(held, replica->held))
+		return;
+	replica->held = held;
+	replica->needs_turn = true;
+}
+
 static void announce(struct stream_replica *replica)
 {
 	struct range gap = stream_replica_gap(replica);
@@ -177,9 +193,10 @@ static void announce(struct stream_replica *replica)
 		.wall = replica->wall,
 		.is_full = stream_replica_disk(replica).is_full,
 		.is_copying = gap.first < gap.end || group_annex_view(replica->options.group).needs_snapshot,
-		.retention = announced_retention(replica)};
+		.retention = replica->retained.end == 0 ? announced_retention(replica) : own_hold(replica)};
 	bool is_due = replica->now >= replica->announce_at || status.is_full != replica->announced.is_full ||
-		status.is_copying != replica->announced.is_copying || status.first != replica->announced.first;
+		status.is_copying != replica->announced.is_copying || status.first != replica->announced.first ||
+		!stream_retention_equal(status.retention, replica->announced.retention);
 	bool is_withheld = stream_voters_await_upgrade(replica);
 	struct member member;
 
@@ -219,9 +236,7 @@ static void add_voter(struct voter_poll *poll, const struct stream_peer_status *
 	poll->wall[at] = status->wall + age;
 	poll->full += status->is_full;
 	poll->fit += !status->is_full && !status->is_copying;
-	poll->longest.bytes = u64_max(poll->longest.bytes, status->retention.bytes);
-	poll->longest.age = msec_max(poll->longest.age, status->retention.age);
-	poll->longest.deletes_finished &= status->retention.deletes_finished;
+	poll->longest = stream_retention_longest(poll->longest, status->retention);
 }
 
 static struct voter_poll poll_voters(const struct stream_replica *replica, const struct annex_view *view)
@@ -272,6 +287,27 @@ static bool is_unfit_to_lead(const struct stream_replica *replica)
 		(replica->announced.is_copying && replica->backlog_bytes >= stream_replica_backlog_max(replica) / 2);
 }
 
+/* Replicas that do not vote count too. One that knows of no record sends its retention only for the start of a stream. */
+static struct stream_retention longest_hold(const struct stream_replica *replica)
+{
+	struct stream_retention held = own_hold(replica);
+
+	for (size_t i = 0; i < replica->peers.count; i++) {
+		const struct replica_peer *peer = replica->peers.slot[i].value;
+
+		if (peer->status.end > 0 && replica->now - peer->heard_at < HEALTH_PATIENCE &&
+			(group_annex_peer_capabilities(replica->options.group, &replica->peers.slot[i].key) & SKILL_V0_9) != 0)
+			held = stream_retention_longest(held, peer->status.retention);
+	}
+	return held;
+}
+
+/* A status that is not for the start of a stream may be left from an earlier history. */
+static struct stream_retention first_retention(const struct stream_replica *replica, const struct voter_poll *poll)
+{
+	return stream_retention_longest(poll->longest, announced_retention(replica));
+}
+
 static void lead(struct stream_replica *replica, uint64_t term, const struct voter_poll *poll)
 {
 	const struct stream_summary *summary = stream_replica_summary(replica);
@@ -279,8 +315,10 @@ static void lead(struct stream_replica *replica, uint64_t term, const struct vot
 	struct stream_command expiry;
 
 	if (!id_equal(&summary->history, history))
-		propose(replica, &(struct stream_command){STREAM_START_RUN, *history, term, .retention = poll->longest});
-	else if (stream_clock_next_expiry(replica, term, &expiry))
+		propose(replica,
+			&(struct stream_command){STREAM_START_RUN, *history, term,
+				.retention = first_retention(replica, poll)});
+	else if (stream_clock_next_expiry(replica, term, longest_hold(replica), &expiry))
 		propose(replica, &expiry);
 	if (poll->successor && is_unfit_to_lead(replica) && replica->now >= replica->transfer_at) {
 		replica->transfer_at = replica->now + TRANSFER_EVERY;

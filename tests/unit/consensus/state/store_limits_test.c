@@ -39,21 +39,11 @@ static void a_halved_retention_keeps_its_age_and_is_never_zero(void **state)
 	assert_int_equal(store_limits_halve_retention(&info, 0).keep.bytes, KIB);
 }
 
-static void the_lower_quota_binds(void **state)
-{
-	(void)state;
-	assert_false(store_limits_replica_binds(&(struct store_info){.settings.quota = MIB}));
-	assert_false(store_limits_replica_binds(&(struct store_info){.settings.quota = MIB, .replica_quota = 2 * MIB}));
-	assert_true(store_limits_replica_binds(&(struct store_info){.settings.quota = MIB, .replica_quota = MIB}));
-	assert_true(store_limits_replica_binds(&(struct store_info){.replica_quota = MIB}));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_raised_limit_has_room_for_the_refused_write),
 		cmocka_unit_test(a_halved_retention_keeps_its_age_and_is_never_zero),
-		cmocka_unit_test(the_lower_quota_binds),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -84,7 +84,7 @@ load pool
 	eventually mosaik status
 }
 
-@test "stores start and are listed without a quorum of the registry" {
+@test "without a quorum of the registry, a sole replica is listed and answers local reads" {
 	three
 	mosaik map create conf --replicas 1
 	mosaik map put conf k v
@@ -92,8 +92,9 @@ load pool
 	mosaik map create later # every host founds it, so each has stored that the earlier record is committed
 	for each in h1 h2 h3; do crash "$each"; done
 	start "$host" --expect 3
-	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
-	eventually has_column conf source,state $'placed\tlive'
+	is_read_locally() { [ "$(mosaik map get conf k -L)" = v ]; }
+	eventually is_read_locally
+	eventually has_column conf source,state $'placed\tdown'
 }
 
 @test "destroy waits for a dead sole host until it is removed" {

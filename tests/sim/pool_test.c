@@ -444,6 +444,15 @@ static void stay_calm(struct pool_sim *sim)
 		pool_sim_advance(sim, is_busy(sim) || sim->now % 1000 != 0 ? STEP : 1000);
 }
 
+/* While such a host leads, no daemon with a placement can answer a `destroy`, so `adopt` does not end either. */
+static bool has_unlisted_line(const struct sim_pool_host *host, size_t n)
+{
+	struct pool_record record;
+
+	return registry_get(registry_of(&host->registry), host->sim->store[n].generation, &record) &&
+		pool_record_find(&record, &host->disk.key) == record.hosts;
+}
+
 /* The operator completes the adoptions that have begun, and removes the lines that their records do not need. */
 static void finish_adoptions(struct pool_sim *sim)
 {
@@ -456,7 +465,8 @@ static void finish_adoptions(struct pool_sim *sim)
 				continue;
 			enum pool_verdict verdict = pool_sim_request(host, &client);
 
-			if (verdict == POOL_DONE || pool_served_may_remove_line(host, n))
+			if (verdict == POOL_DONE || pool_served_may_remove_line(host, n) ||
+				(verdict == POOL_AWAITS_CHECK && has_unlisted_line(host, n)))
 				pool_served_remove_line(host, n);
 		}
 	}

@@ -9,7 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/base/escape.h"
 #include "core/base/memory.h"
 #include "core/base/queue.h"
 #include "core/base/text.h"
@@ -154,7 +153,7 @@ static void on_reply(struct persistent_command *self, struct bytes line)
 	}
 	if (reply == WORKER_REPLY_OK)
 		return;
-	escape_into(line, ESCAPE_MESSAGE, shown, sizeof shown);
+	text_escape_into(line, ESCAPE_MESSAGE, shown, sizeof shown);
 	self->end.status = reply == WORKER_REPLY_FAILED ? EXIT_NO : EXIT_PROTOCOL;
 	worker_protocol_example(self->protocol, id, expected);
 	if (reply == WORKER_REPLY_FAILED)

@@ -25,7 +25,6 @@
 #include "cmd/shared/options/host_config.h"
 #include "cmd/shared/options/host_service.h"
 #include "cmd/shared/options/network_file.h"
-#include "cmd/shared/options/network_variables.h"
 #include "core/base/near.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/rule_part.h"

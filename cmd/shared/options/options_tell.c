@@ -18,7 +18,7 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/notice.h"
-#include "core/base/escape.h"
+#include "core/base/text.h"
 #include "io/os/log_queue.h"
 
 #define HINTS_MAX 4
@@ -112,7 +112,7 @@ static void say(const char *kind, const char *format, va_list arguments)
 	/* Scripts match errors from the start of the line. */
 	if (!is_error)
 		write_time(stamp);
-	escape_into(bytes_of_text(text), ESCAPE_MESSAGE, visible, sizeof visible);
+	text_escape_into(bytes_of_text(text), ESCAPE_MESSAGE, visible, sizeof visible);
 	put_line(is_error, "%s%s: %s: %s\n", stamp, speaker_name(), kind, visible);
 }
 
@@ -126,7 +126,7 @@ static void tell(const char *slug, const char *const *hints, const char *format,
 	say(kind, format, arguments);
 	if (hints && (speaker.verbose || isatty(STDERR_FILENO)))
 		for (size_t i = 0; i < HINTS_MAX && hints[i]; i++) {
-			escape_into(bytes_of_text(hints[i]), ESCAPE_MESSAGE, hint, sizeof hint);
+			text_escape_into(bytes_of_text(hints[i]), ESCAPE_MESSAGE, hint, sizeof hint);
 			put_line(true, "  %s\n", hint);
 		}
 }

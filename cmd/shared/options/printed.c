@@ -15,7 +15,7 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
-#include "core/base/escape.h"
+#include "core/base/text.h"
 #include "io/runtime/runtime.h"
 
 #define PAUSE_MAX 1000   /* msec between two calls of on_pause */
@@ -40,7 +40,7 @@ static struct bytes shown_on(int fd, struct bytes data, struct buffer *room)
 {
 	if (data.size == 0 || !isatty(fd))
 		return data;
-	escape_append(data, ESCAPE_LINES, room);
+	text_escape_append(data, ESCAPE_LINES, room);
 	return buffer_bytes(room);
 }
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "core/base/escape.h"
+#include "core/base/text.h"
 #include "core/base/memory.h"
 #include "cmd/shared/formats/columns.h"
 #include "cmd/shared/formats/json_put.h"
@@ -171,7 +171,7 @@ static void put_value(struct listing *listing, struct buffer *cell, struct bytes
 	if (listing->form == LISTING_JSON)
 		jsontext_quote(cell, text);
 	else
-		escape_append(text, ESCAPE_FIELD, cell);
+		text_escape_append(text, ESCAPE_FIELD, cell);
 }
 
 void listing_text(struct listing *listing, size_t column, struct bytes text)

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "core/base/base64.h"
-#include "core/base/escape.h"
+#include "core/base/text.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/values/values_line.h"
 #include "cmd/shared/values/values_members.h"
@@ -18,7 +18,7 @@
 
 void values_quote(struct bytes text, char shown[VALUES_SHOWN_SIZE])
 {
-	if (escape_into(text, ESCAPE_MESSAGE, shown, VALUES_SHOWN_SIZE - strlen("...")) < text.size)
+	if (text_escape_into(text, ESCAPE_MESSAGE, shown, VALUES_SHOWN_SIZE - strlen("...")) < text.size)
 		memcpy(shown + strlen(shown), "...", sizeof "...");
 }
 

@@ -60,7 +60,7 @@ enum followed_packing {
 };
 
 /* Whether a file in an unknown directory belongs to the log whose rotated name it has. */
-enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK }; /* EVIDENCE_WEAK: only the name and time fit a log in another directory */
+enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK }; /* EVIDENCE_WEAK: only the name and time fit, in another directory */
 
 struct followed {
 	uint64_t id; /* ascending with the age of the content; 0: not stored */

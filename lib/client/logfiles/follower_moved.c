@@ -321,7 +321,8 @@ static bool may_be_generation(const struct directory_scan *scan, const char *log
 
 		if (name && name->origin && strcmp(name->origin, log) == 0)
 			return fits_lifetime(scan, log, &found->facts);
-		return name && is_intact(follower, file, log) && follower_path_continues(follower, found->path, &file->position);
+		return name && is_intact(follower, file, log) &&
+			follower_path_continues(follower, found->path, &file->position);
 	}
 	return true;
 }

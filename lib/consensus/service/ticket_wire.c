@@ -3,7 +3,7 @@
  */
 #include "consensus/service/ticket_wire.h"
 
-#include "core/base/escape.h"
+#include "core/base/text.h"
 #include "core/wire/cbor.h"
 
 #include <string.h>
@@ -94,7 +94,7 @@ enum error ticket_wire_decode_refused(struct bytes message, struct client_refusa
 	text = cbor_text(&in);
 	if (cbor_end(&in) != OK || text.size == 0 || text.size >= POLICY_WORDS_SIZE)
 		return ERROR_MALFORMED;
-	escape_into(text, ESCAPE_MESSAGE, out->words, sizeof out->words);
+	text_escape_into(text, ESCAPE_MESSAGE, out->words, sizeof out->words);
 	out->is_of_client = is_of_client;
 	return OK;
 }

@@ -7,7 +7,7 @@
 #include "core/base/log.h"
 
 #include "core/base/check.h"
-#include "core/base/escape.h"
+#include "core/base/text.h"
 
 #include <stdarg.h>
 #include <stdint.h>
@@ -43,6 +43,6 @@ void log_event(const struct log *log, enum log_level level, msec now, const char
 	size += (size_t)n;
 	if (size > sizeof(line) - 1)
 		size = sizeof(line) - 1;
-	escape_into(bytes_of(line, size), ESCAPE_MESSAGE, shown, sizeof shown);
+	text_escape_into(bytes_of(line, size), ESCAPE_MESSAGE, shown, sizeof shown);
 	log->write(log->context, level, shown, strlen(shown));
 }

@@ -1,5 +1,5 @@
 /*
- * text.h - scans text that has a size and no final NUL.
+ * text.h - scans and escapes text that has a size and no final NUL.
  *
  * Results point into the input. A `set` is a string of single bytes; NUL is in no set.
  */
@@ -28,5 +28,22 @@ struct bytes text_take(struct bytes *rest, const char *set); /* returns a field,
 bool text_number(struct bytes text, uint64_t most, uint64_t *out);
 /* Appends the text with \\ \t \n \r \0 decoded. Returns false for any other escape; *out may then have grown. */
 bool text_unescape(struct bytes text, struct buffer *out);
+
+/*
+ * Escapes keep data from controlling a terminal, and from forging a line of a log. NUL, tab, line feed and carriage return
+ * become \0, \t, \n and \r. Every byte of another control character (C0, DEL and C1) becomes \xNN. So does a byte that is
+ * not part of valid UTF-8, because some terminals obey it as a C1 character.
+ */
+#define ESCAPE_GROWTH 4 /* most bytes that one byte becomes */
+
+enum text_escape_mode {
+	ESCAPE_MESSAGE, /* as above; a second pass changes nothing */
+	ESCAPE_FIELD, /* also doubles backslashes, so that the text can be decoded */
+	ESCAPE_LINES /* keeps tabs and line ends (LF or CR LF) */
+};
+
+/* Writes a string of at most size - 1 bytes, which ends with a whole character. Returns how many bytes of `text` it covers. */
+size_t text_escape_into(struct bytes text, enum text_escape_mode mode, char *out, size_t size);
+void text_escape_append(struct bytes text, enum text_escape_mode mode, struct buffer *out);
 
 #endif

@@ -8,7 +8,7 @@
 
 #include "core/base/bytes.h"
 
-/* Appends the rest of the file to `out`. EFBIG: it has more than `most` bytes. After any error, `out` has its earlier content. */
+/* Appends the rest of the file to `out`. EFBIG: it has more than `most` bytes. After an error, `out` is as before. */
 int file_read(int fd, size_t most, struct buffer *out);
 int file_read_path(const char *path, size_t most, struct buffer *out);
 /* Appends the next `size` bytes, or fewer at the end of the file. Up to 1 MiB, the buffer grows only once. */

@@ -22,7 +22,7 @@
 #include <uv.h>
 
 #include "core/base/check.h"
-#include "core/base/escape.h"
+#include "core/base/text.h"
 #include "core/base/list.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
@@ -419,7 +419,7 @@ static ssize_t write_to_terminal(struct output *output, const struct iovec *vect
 		memcpy(data + size, vector[i].iov_base, part);
 		size += part;
 	}
-	size_t taken = escape_into(bytes_of(data, size), ESCAPE_LINES, escaped, sizeof escaped);
+	size_t taken = text_escape_into(bytes_of(data, size), ESCAPE_LINES, escaped, sizeof escaped);
 
 	for (size = strlen(escaped); output->shown < size;) {
 		ssize_t put = write(output->watch.fd, escaped + output->shown, size - output->shown);

@@ -32,8 +32,7 @@ static struct {
 static inline void on_notice(void *listener, const struct follower_notice *notice)
 {
 	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long", "unmatched",
-		"unanchored", "unverified", "utf-16", "rewritten", "orphaned", "unterminated", "damaged", "read",
-		"skipped"};
+		"unanchored", "unverified", "utf-16", "rewritten", "orphaned", "unterminated", "damaged", "read", "skipped"};
 	char text[128];
 
 	(void)listener;

@@ -57,8 +57,7 @@ static void print_group(struct listing *listing, struct stream_client *client)
 		warn("consumer group '%.*s' has %" PRIu64 " blocked keys: use retry, or dismiss --all", (int)label.size,
 			(const char *)label.data, summary.failed);
 	if (summary.failed == CHECKPOINT_RECORDS_MAX)
-		warn("a consumer group with %d failed records is paused: use retry, or dismiss --all",
-			CHECKPOINT_RECORDS_MAX);
+		warn("a consumer group with %d failed records is paused: use retry, or dismiss --all", CHECKPOINT_RECORDS_MAX);
 	group_rows_put(admin, listing);
 }
 

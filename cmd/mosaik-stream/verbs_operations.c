@@ -150,7 +150,8 @@ static void warn_spared(const struct consumer_admin *admin, const char *group)
 	uint64_t failed = checkpoint_summarize(&admin->group, admin->info.first, admin->info.next).failed;
 
 	if (failed > 0)
-		warn("consumer group '%s' keeps %" PRIu64 " failed records; 'retry' delivers them again, and --all discards them",
+		warn("consumer group '%s' keeps %" PRIu64
+		     " failed records; 'retry' delivers them again, and --all discards them",
 			group, failed);
 }
 

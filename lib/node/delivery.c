@@ -52,7 +52,7 @@ static void list(struct stream_delivery *delivery, msec now, uint64_t term)
 
 static void report_pause(struct stream_delivery *delivery, msec now, bool is_paused)
 {
-	static const char text[] = "a group is paused at its limit of failed records; use mosaik-stream retry, or dismiss --all";
+	static const char text[] = "a group is paused at its limit of failed records; use stream retry, or dismiss --all";
 	char about[ENTRY_NAME_MAX + 1];
 
 	if (delivery->has_paused_group == is_paused)

@@ -36,7 +36,20 @@
 #define FAULTS_UNTIL 40000
 #define FINISH_WITHIN 600000 /* one caller of a totally ordered group takes about a second for each record */
 
-enum leases_counter { CLAIMED, GIVEN, ACKS, RENEWALS, LOST, REPEATED, CANCELS, RESTORED, REWINDS, ISOLATIONS, DEATHS, COUNTERS };
+enum leases_counter {
+	CLAIMED,
+	GIVEN,
+	ACKS,
+	RENEWALS,
+	LOST,
+	REPEATED,
+	CANCELS,
+	RESTORED,
+	REWINDS,
+	ISOLATIONS,
+	DEATHS,
+	COUNTERS
+};
 
 static const char *const counter_name[COUNTERS] = {"claimed records", "records for members", "confirmed acknowledgements",
 	"renewals", "lost leases", "repeated claims", "cancelled claims", "leases at a new leader", "rewinds with leases",

@@ -291,7 +291,8 @@ static struct stream_query query_of(const struct consumer_admin *admin, msec now
 	return (struct stream_query){.kind = STREAM_QUERY_INFO};
 }
 
-enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, struct buffer *bytes, struct client_request *request)
+enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, struct buffer *bytes,
+	struct client_request *request)
 {
 	if (admin->phase == ADMIN_AT_END)
 		return ADMIN_HAS_ENDED;

@@ -96,7 +96,8 @@ void consumer_admin_init(struct consumer_admin *admin, msec now, const struct ad
 void consumer_admin_fini(struct consumer_admin *admin); /* accepts a zeroed one */
 
 /* With ADMIN_SENDS, *request borrows from *bytes, which must be empty. */
-enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, struct buffer *bytes, struct client_request *request);
+enum admin_step consumer_admin_next(struct consumer_admin *admin, msec now, struct buffer *bytes,
+	struct client_request *request);
 /* answer: borrowed; only its reason and bytes are read. was_resent: the call was sent more than once. */
 void consumer_admin_on_answer(struct consumer_admin *admin, msec now, const struct client_fact *answer, bool was_resent);
 

@@ -74,7 +74,7 @@ row() { # SET_UP LINE STATUS MESSAGE PROBE EFFECT
 	row queue 'mosaik-pqueue push $s 1 job new' 1 'use --replace' values old
 	for worker in 'mosaik-pqueue take $s' 'mosaik-pqueue work $s -c 1'; do
 		row queue "$worker -- echo ran >out" 0 'did not read the record' 'out; values' ran
-		row queue "$worker -- echo {} >out" 0 '{} is not replaced' 'out; values' '{}'
+		row queue "$worker -- echo {} >out" 0 'did not read the record' 'out; values' '{}'
 		row queue "$worker -- sh -c 'while read -r j; do echo \$j; done' >out" 0 '' 'out; values' old
 	done
 	row queue 'mosaik-pqueue work $s -c 1 --arg -- sh -c :' 64 'add the word sh' values old

@@ -42,12 +42,6 @@ void record_argument_check_placeholder(char *const *argv, bool is_appended)
 	if (is_appended && argv[0] && options_has_word("sh bash dash", basename(argv[0])) && argv[1] && argv[2] && !argv[3] &&
 		strcmp(argv[1], "-c") == 0 && !strstr(argv[2], "$0") && !strstr(argv[2], "${0") && !strstr(argv[2], "MOSAIK_"))
 		usage_error("--arg makes the record $0 of this script; for $1, add the word sh after the script");
-	for (; *argv && !options_has_word("xargs parallel find jq", basename(*argv)); argv++) {
-		if (strcmp(*argv, "{}") == 0) {
-			warn("{} is not replaced: --arg appends the record to the command; for a literal {}, use sh -c");
-			return;
-		}
-	}
 }
 
 void record_argument_check_read(char *const *argv, const struct guardian_end *end)

@@ -1,7 +1,7 @@
 /*
  * collection_watch.c - prints the changes of a store as they are committed: each once and in order, even across a failover.
  *
- *     --from V                                                    -> follow from V
+ *     --from V                                                    -> follow from V; past the end, reset
  *     --from CURSOR                                               -> follow after it; in another history, reset
  *     default: an empty query, for the version       -> version V -> follow from V + 1
  *     --initial: the pages of one snapshot           -> version V -> follow from V + 1
@@ -9,6 +9,7 @@
  *     no member has the next change any more         -> reset; with --initial, read the content again
  *
  * A watch of a single value needs no reset: the value is read again, and printed if it differs from the last one printed.
+ * That cannot stand for the changes that --from requests, so such a watch fails if it cannot begin there.
  */
 #include "core/base/check.h"
 #include "cmd/mosaik-collections/collection_events.h"
@@ -249,13 +250,12 @@ static int begin_at(struct watcher *watcher, const struct api_handle *from)
 	int status = watcher->invocation->settings->revision.is_shown ? read_version(watcher, &version) : EXIT_YES;
 	if (status != EXIT_YES)
 		return status;
-	if (id_is_zero(&from->id))
-		remote_warn_if_ahead(watcher->remote, from->number);
 	resume_init(&watcher->reached, from->number);
 	watcher->reached.delivered = from->count;
 	remote_follow(watcher->remote, watcher->follows, watcher->reached.at, buffer_bytes(&watcher->filter));
 	if (is_cursor)
 		remote_resume_follow(watcher->remote, &from->id, from->count);
+	remote_verify_follow(watcher->remote);
 	return EXIT_YES;
 }
 
@@ -293,6 +293,12 @@ static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 		return EXIT_YES;
 	if (fact->event == EVENT_CHANGE)
 		return on_change(watcher, fact);
+	if (watcher->is_single && !watcher->invocation->settings->initial && remote_follow_is_unverified(watcher->remote)) {
+		report("gap", (const char *const[]){"to start with the current value, use --initial in place of --from", NULL},
+			"--from %s: %s '%s' has not reached this version, or no longer has the changes since then",
+			watcher->invocation->settings->from, collection_kind_name(watcher->shape.kind), watcher->invocation->store);
+		return EXIT_DATA;
+	}
 	if (!watcher->is_single) {
 		resume_init(&watcher->reached, fact->position + 1);
 		queue_reset(watcher, fact->position, watcher->invocation->settings->initial ? NULL : cursor_of(watcher));

@@ -26,19 +26,30 @@ struct log_reading {
 	bool done;
 };
 
+static int report_past_end(const struct log_reading *reading, uint64_t last)
+{
+	report("gap", NULL, "--from %" PRIu64 " is past the end of the log, whose next index is %" PRIu64, reading->next, last + 1);
+	return EXIT_DATA;
+}
+
 /* Determines the last index to print. Returns the exit status. */
 static int find_end(struct log_reading *reading, struct remote *remote)
 {
+	struct client_request query = {.kind = REQUEST_QUERY, .level = reading->settings->local ? QUERY_LOCAL : QUERY_STRONG};
 	struct client_fact answer;
-	enum error error = remote_ask(remote,
-		&(struct client_request){.kind = REQUEST_QUERY, .level = reading->settings->local ? QUERY_LOCAL : QUERY_STRONG},
-		&answer);
+	enum error error = remote_ask(remote, &query, &answer);
 
 	if (error != OK)
 		return remote_outcome(remote, error);
 	reading->until = answer.position;
 	reading->done = reading->next > reading->until;
-	return EXIT_YES;
+	if (reading->next - 1 > answer.position && query.level == QUERY_LOCAL) { /* the member may only lag */
+		query.level = QUERY_STRONG;
+		error = remote_ask(remote, &query, &answer);
+	}
+	if (error != OK)
+		return remote_outcome(remote, error);
+	return reading->next - 1 > answer.position ? report_past_end(reading, answer.position) : EXIT_YES;
 }
 
 /* Returns the exit status. */
@@ -98,7 +109,10 @@ static int on_fact(struct log_reading *reading, struct remote *remote, const str
 		return on_record(reading, fact);
 	if (fact->kind != CLIENT_EVENT || fact->event != EVENT_RESET)
 		return EXIT_YES;
-	return fact->position >= reading->next ? on_gap(reading, fact->position) : on_new_history(reading, fact->position);
+	if (fact->position >= reading->next)
+		return on_gap(reading, fact->position);
+	return remote_follow_is_unverified(remote) ? report_past_end(reading, fact->position)
+						   : on_new_history(reading, fact->position);
 }
 
 /* Prints the records, with backpressure from stdout. Returns the exit status. */
@@ -110,10 +124,10 @@ static int print_log(struct log_reading *reading, struct remote *remote)
 	remote_expect_follow(remote);
 	if (!reading->settings->follow)
 		status = find_end(reading, remote);
-	else
-		remote_warn_if_ahead(remote, reading->next);
 	if (status == EXIT_YES && !reading->done)
 		remote_follow(remote, FOLLOW_LOG, reading->next, bytes_of_text(reading->settings->proposer ? "origin" : ""));
+	if (reading->settings->follow && reading->next > 1)
+		remote_verify_follow(remote);
 	for (;;) {
 		while (status == EXIT_YES && !reading->done && output_pending(reading->output) < PRINT_AHEAD &&
 			remote_take(remote, &fact))

@@ -11,6 +11,7 @@ serve() { # KIND
 
 watch() { mosaik-map watch s -W "$(scaled 20)" "$@"; }
 put() { mosaik-map put s -w "$(scaled 20)" "$@"; }
+has() { [ "$(cat "$1")" = "$2" ]; }
 
 @test "a cursor resumes inside a version, in the command and in the gateway" {
 	serve map
@@ -46,22 +47,55 @@ put() { mosaik-map put s -w "$(scaled 20)" "$@"; }
 	serve map
 	for value in 4 5 6 7; do put a "$value"; done
 	[ "$(watch --initial --from "$cursor" -c 2 -o op,value | xargs)" = 'reset put 7' ]
-	[ "$(watch a --from "$of_key" -c 1 -o value)" = 7 ]
+	run -65 watch a --from "$of_key" -c 1
+	[ "$(watch a --initial --from "$of_key" -c 1 -o value)" = 7 ]
 	read -r op cursor < <(watch --from "$cursor" -c 1 -o op,cursor)
 	[ "$op" = reset ]
 	[ "$(watch --from "$cursor" -c 1 -o op)" = put ]
 }
 
-@test "a version in the future causes a warning in every kind, and the next version does not" {
-	kinds=(map set vec cell once pqueue)
-	background mosaik-group join g -q --expect 1 </dev/null >/dev/null
-	for kind in "${kinds[@]}"; do serve "$kind"; done
-	for kind in "${kinds[@]}"; do
-		ready "mosaik-$kind" watch s -w "$(scaled 20)" --from 99 2>"$kind.err"
-		grep "from 99 is in the future: $kind 's'" "$kind.err"
+@test "a version past the end gives a reset, or status 65 for a single value" {
+	for kind in map set vec cell once pqueue; do serve "$kind"; done
+	for kind in map set vec pqueue; do
+		[ "$("mosaik-$kind" watch s -w "$(scaled 20)" --from 99 -c 1 -o op)" = reset ]
 	done
-	ready mosaik-map watch s --from "$(($(put a 1 --print-version) + 1))" 2>next.err
-	[ ! -s next.err ]
-	background mosaik-group log g -w "$(scaled 20)" --follow --from 99 2>log.err
-	eventually grep 'in the future' log.err
+	for kind in cell once; do
+		run -65 "mosaik-$kind" watch s -w "$(scaled 20)" --from 99
+		[[ $output == *"error[gap]"*"--from 99: $kind 's'"* ]]
+	done
+	next=$(($(put a 1 --print-version) + 1))
+	run -65 watch a --from "$((next + 1))"
+	ready mosaik-map watch s --from "$((next + 1))" -o op,value >ahead
+	eventually grep -q reset ahead
+	ready mosaik-map watch s a --from "$next" -o op,value >exact
+	put a 2
+	eventually has ahead $'reset\t\nput\t2'
+	eventually has exact $'put\t2'
+}
+
+@test "an index past the end of a log gives status 65, and the next index does not" {
+	background mosaik-group join g -q --expect 1 </dev/null >/dev/null
+	mosaik-group propose g one -w "$(scaled 20)"
+	for mode in -q --local --follow; do
+		run -65 mosaik-group log g "$mode" --from 3
+		[[ $output == *"past the end of the log, whose next index is 2"* ]]
+	done
+	run -0 mosaik-group log g --from 2
+	[ -z "$output" ]
+	background mosaik-group log g --follow --from 2 >followed
+	mosaik-group propose g two
+	eventually has followed two
+}
+
+@test "a watch of one key fails if the changes of --from are gone, but reads the value again once it runs" {
+	serve map
+	put a saved
+	mosaik-backup -q save file
+	version=$(put a later --print-version)
+	ready mosaik-map watch s a --from "$version" -o value >running
+	eventually has running later
+	mosaik-backup restore file s
+	eventually has running $'later\nsaved'
+	run -65 --separate-stderr watch a --from "$version" -c 1
+	[ -z "$output" ]
 }

@@ -279,22 +279,14 @@ const struct id *remote_follow_history(const struct remote *remote)
 	return &remote->client.follow.history;
 }
 
-/* A follow needs no quorum, so the leader is asked only if the member's own position is too low. */
-void remote_warn_if_ahead(struct remote *remote, uint64_t from)
+void remote_verify_follow(struct remote *remote)
 {
-	struct client_request query = {.kind = REQUEST_QUERY, .level = QUERY_LOCAL};
-	struct client_fact answer;
+	group_client_verify_follow(&remote->client);
+}
 
-	if (from <= 1 || remote_ask(remote, &query, &answer) != OK || from - 1 <= answer.position)
-		return;
-	uint64_t position = answer.position;
-	query.level = QUERY_STRONG;
-	if (remote->wanted.target != TARGET_LOCAL && remote_ask(remote, &query, &answer) == OK)
-		position = answer.position;
-	if (from - 1 > position && !remote_is_cancelled(remote))
-		warn("--from %llu is in the future: %s '%s' is at %llu, and the changes in between will be skipped; "
-		     "if it was restored or recovered, read it again without --from",
-			(unsigned long long)from, remote->wanted.kind, remote->wanted.name, (unsigned long long)position);
+bool remote_follow_is_unverified(const struct remote *remote)
+{
+	return remote->client.follow.start == START_UNVERIFIED;
 }
 
 void remote_unfollow(struct remote *remote)

@@ -131,8 +131,9 @@ void remote_follow(struct remote *remote, enum follow_what what, uint64_t from, 
 /* Directly after remote_follow: as group_client_resume_follow. Another or a shorter history then gives an EVENT_RESET. */
 void remote_resume_follow(struct remote *remote, const struct id *history, uint64_t delivered);
 const struct id *remote_follow_history(const struct remote *remote); /* of the last event or read; zero: not known yet */
-/* Before a follow from a position that the user gave: warns if that would skip future events. */
-void remote_warn_if_ahead(struct remote *remote, uint64_t from);
+/* Directly after remote_follow, for a position that the user gave: as group_client_verify_follow. */
+void remote_verify_follow(struct remote *remote);
+bool remote_follow_is_unverified(const struct remote *remote); /* at an EVENT_RESET: that position is its cause */
 /* Stops following. This needs a new link, and the next request waits for it. */
 void remote_unfollow(struct remote *remote);
 

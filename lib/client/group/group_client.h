@@ -132,6 +132,7 @@ struct group_follow {
 	struct buffer filter;
 	bool was_accepted; /* by any member so far */
 	bool is_exact; /* `resume` is in use */
+	enum { START_TRUSTED, START_UNVERIFIED } start; /* see group_client_verify_follow */
 	struct resume resume;
 	uint64_t ticket, check_ticket;
 	struct id reset_by; /* the first member that lacked the next event; zero: none */
@@ -291,6 +292,11 @@ void group_client_follow(struct group_client *client, enum follow_what what, uin
 void group_client_unfollow(struct group_client *client, msec now);
 /* Directly after group_client_follow: an earlier client has delivered so many events of the first position, in this history. */
 void group_client_resume_follow(struct group_client *client, const struct id *history, uint64_t delivered);
+/*
+ * Directly after group_client_follow, if a user gave the position. If it is past the end, or its events are gone, an EVENT_RESET
+ * arrives while follow.start is START_UNVERIFIED. Any later reset concerns a follow that has begun.
+ */
+void group_client_verify_follow(struct group_client *client);
 /* Whether this result means that the write would exceed a quota or a memory budget. Every member would refuse it. */
 bool group_client_lacks_memory(const struct group_client *client, enum error reason);
 

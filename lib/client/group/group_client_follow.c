@@ -14,6 +14,10 @@ void group_client_send_follow(struct group_client *client)
 			.what = client->follow.what,
 			.position = client->follow.is_exact ? resume_restart(&client->follow.resume) : 0,
 			.bytes = buffer_bytes(&client->follow.filter)});
+	/* A member that lacks the first event sends its reset before it answers a later request. */
+	if (client->follow.start == START_UNVERIFIED)
+		client->follow.check_ticket =
+			group_client_ask(client, client->link, (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_LOCAL});
 }
 
 /* After a restart in memory or a restore, positions are reused. New events must not be mistaken for duplicates. */
@@ -49,18 +53,31 @@ static bool await_leader(struct group_client *client)
 	return false;
 }
 
+/* Whether the member's position is too low for the follow to be sent without asking the leader. */
+static bool needs_end(const struct group_client *client, const struct id *known, uint64_t position)
+{
+	if (position >= client->follow.seen)
+		return false;
+	return client->follow.start == START_UNVERIFIED || (!id_is_zero(known) && !group_client_is_local(client));
+}
+
 bool group_client_on_history(struct group_client *client, msec now, struct client_fact *fact)
 {
 	struct id known = client->follow.history;
 	struct group_status status;
 
-	if (client->follow.state == FOLLOW_AWAITING_LEADER) {
+	if (client->follow.state == FOLLOW_ACTIVE) {
+		if (fact->reason == OK)
+			client->follow.start = START_TRUSTED;
+		return false;
+	}
+	if (client->follow.state == FOLLOW_AWAITING_LEADER || (client->follow.state == FOLLOW_CHECKING_END && fact->reason != OK)) {
 		if (fact->reason == OK || !group_client_move(client, now))
 			group_client_start_follow(client);
 		return false;
 	}
 	if (client->follow.state == FOLLOW_CHECKING_END) {
-		if (fact->reason == OK && fact->position < client->follow.seen)
+		if (fact->position < client->follow.seen)
 			return reset_follow(client, fact->position, fact);
 		group_client_send_follow(client);
 		return false;
@@ -72,14 +89,14 @@ bool group_client_on_history(struct group_client *client, msec now, struct clien
 	client->follow.history = status.lineage;
 	if (!id_is_zero(&known) && !id_equal(&status.lineage, &known))
 		return reset_follow(client, 0, fact);
-	if (id_is_zero(&known) || status.position >= client->follow.seen || group_client_is_local(client)) {
+	if (!needs_end(client, &known, status.position)) {
 		group_client_send_follow(client);
 		return false;
 	}
 	/* Only a linearizable read distinguishes a lagging member from a shortened history. */
 	client->follow.state = FOLLOW_CHECKING_END;
 	client->follow.check_ticket = group_client_ask(client, client->link,
-		(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG});
+		(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .wait = LEADER_WAIT});
 	return false;
 }
 
@@ -111,6 +128,7 @@ void group_client_follow(struct group_client *client, enum follow_what what, uin
 	client->follow.state = FOLLOW_PENDING;
 	client->follow.what = what;
 	client->follow.is_exact = from > 0;
+	client->follow.start = START_TRUSTED;
 	client->follow.reset_by = (struct id){{0}};
 	resume_init(&client->follow.resume, from);
 	buffer_assign(&client->follow.filter, filter);
@@ -124,6 +142,12 @@ void group_client_resume_follow(struct group_client *client, const struct id *hi
 	client->follow.history = *history;
 	client->follow.resume.delivered = delivered;
 	client->follow.seen = u64_max(client->follow.seen, client->follow.resume.at - (delivered == 0));
+}
+
+void group_client_verify_follow(struct group_client *client)
+{
+	client->follow.start = START_UNVERIFIED;
+	client->follow.seen = u64_max(client->follow.seen, client->follow.resume.at - 1);
 }
 
 void group_client_unfollow(struct group_client *client, msec now)

@@ -36,7 +36,7 @@ enum job_op {   /* of pqueue */
 	JOB_EXCHANGE = 80   /* 64 to 79 are for maps */
 };
 enum revision_op { REVISION_STAMP = 64, REVISION_TRANSACTION };   /* of map */
-enum { MAP_INCREMENT = 66 };
+enum { MAP_INCREMENT = 66, MAP_EXACT_INCREMENT };
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
 	VEC_CLEAR
@@ -257,7 +257,7 @@ struct id gated_hash(const void *self);
 uint64_t revision_of(const struct collection *self, const struct tree_entry *entry);   /* 0 for NULL */
 uint64_t revision_assign(struct collection *self);   /* for a key that the current command writes; 0: not enabled */
 void revision_enable(struct collection *self);
-command_function *revision_command(uint64_t op);     /* NULL: neither one of enum revision_op nor MAP_INCREMENT */
+command_function *revision_command(uint64_t op);     /* NULL: neither one of enum revision_op nor an increment */
 uint64_t revision_command_needs(struct bytes command);   /* the capabilities for one of those */
 MUST_CHECK enum error revision_prepare(const void *self, const struct state_proposer *proposer, struct bytes command,
 	struct buffer *out);

@@ -242,6 +242,7 @@ static uint64_t of_command(struct estimate *estimate, uint64_t op, size_t size)
 	case STAGING_COMMIT: /* short entries take far more than their part, so the store may be above its limit by now */
 		return staging_size(estimate->self->staging) > 0;
 	case MAP_INCREMENT:
+	case MAP_EXACT_INCREMENT:
 		return estimate->self->kind == &map_kind ? of_increment(estimate) : 0;
 	case REVISION_TRANSACTION:
 		estimate->has_ttl = cbor_uint(&estimate->in) > 0;

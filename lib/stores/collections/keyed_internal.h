@@ -16,6 +16,9 @@ void keyed_remove(struct call *call);
 void keyed_remove_many(struct call *call);   /* count: keys that were present */
 void map_apply_revised(struct call *call);   /* REVISION_TRANSACTION */
 void map_apply_increment(struct call *call);
+void map_apply_exact_increment(struct call *call);
+/* Appends what a member proposes in place of a MAP_INCREMENT that could round an integer. Otherwise appends nothing. */
+void map_prepare_increment(const struct collection *self, struct bytes command, struct buffer *out);
 
 extern command_function *const keyed_hold_commands[HOLD_OPS_END - HOLD_PUT];
 extern query_function *const keyed_queries[KEYED_REVISION + 1];

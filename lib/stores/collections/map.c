@@ -78,7 +78,7 @@ static void put_sum(struct call *call, struct bytes key, struct bytes sum)
 	call_found(call, 1, sum);
 }
 
-void map_apply_increment(struct call *call)
+static void increment(struct call *call, uint64_t op)
 {
 	struct bytes key = cbor_bytes(&call->in), by = cbor_bytes(&call->in), before = {0};
 	struct parts parts = parts_of_key(key);
@@ -90,11 +90,51 @@ void map_apply_increment(struct call *call)
 	entry = tree_get(&call->self->tree, key);
 	if (entry != NULL)
 		before = tree_entry_value(entry);
-	if (sum_add(call->self->shape.type[PART_VALUE], entry != NULL ? &before : NULL, by, &sum))
+	enum type type = call->self->shape.type[PART_VALUE];
+	const struct bytes *old = entry != NULL ? &before : NULL;
+
+	if ((op == MAP_INCREMENT || !sum_rounds_integer(type, old, by)) && sum_add(type, old, by, &sum))
 		put_sum(call, key, buffer_bytes(&sum));
 	else
 		call_answer(call, &(struct result){.outcome = OUTCOME_MISMATCH, .value = {before}, .values = entry != NULL});
 	buffer_fini(&sum);
+}
+
+void map_apply_increment(struct call *call)
+{
+	increment(call, MAP_INCREMENT);
+}
+
+void map_apply_exact_increment(struct call *call)
+{
+	increment(call, MAP_EXACT_INCREMENT);
+}
+
+/*
+ * Below level 5, the member can only judge the value in its own replica. It refuses by removing the amount, which gives the
+ * result of the exact command on every version.
+ */
+void map_prepare_increment(const struct collection *self, struct bytes command, struct buffer *out)
+{
+	struct cbor in;
+
+	if (self->shape.type[PART_VALUE] != TYPE_JSON || command_open(&in, command) != MAP_INCREMENT)
+		return;
+	struct bytes key = cbor_bytes(&in), by = cbor_bytes(&in);
+
+	if (cbor_end(&in) != OK)
+		return;
+	if (self->group.capabilities & SKILL_V0_9) {
+		command_head(out, MAP_EXACT_INCREMENT, 2);
+		cbor_put_bytes(out, key);
+		cbor_put_bytes(out, by);
+		return;
+	}
+	const struct tree_entry *entry = tree_get(&self->tree, key);
+	struct bytes before = entry != NULL ? tree_entry_value(entry) : bytes_of(NULL, 0);
+
+	if (sum_rounds_integer(TYPE_JSON, entry != NULL ? &before : NULL, by))
+		map_increment(out, key, bytes_of(NULL, 0));
 }
 
 /* ---- transactions ---- */

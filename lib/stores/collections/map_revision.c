@@ -60,6 +60,8 @@ command_function *revision_command(uint64_t op)
 {
 	if (op == MAP_INCREMENT)
 		return map_apply_increment;
+	if (op == MAP_EXACT_INCREMENT)
+		return map_apply_exact_increment;
 	return op == REVISION_STAMP ? apply_stamped : op == REVISION_TRANSACTION ? map_apply_revised : NULL;
 }
 
@@ -72,20 +74,25 @@ uint64_t revision_command_needs(struct bytes command)
 		(void)cbor_uint(&in);
 		op = command_open(&in, cbor_bytes(&in));
 	}
-	return SKILL_GATE | (op == MAP_INCREMENT ? SKILL_V0_8 : 0);
+	return SKILL_GATE | (op == MAP_INCREMENT ? SKILL_V0_8 : op == MAP_EXACT_INCREMENT ? SKILL_V0_9 : 0);
 }
 
 /* ---- the operations of the state ---- */
 
 enum error revision_prepare(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out)
 {
+	struct buffer increment = {0};
 	struct cbor in;
 
-	if (((const struct collection *)self)->base_revision == 0 && command_open(&in, command) != REVISION_TRANSACTION)
+	if (((const struct collection *)self)->base_revision == 0 && command_open(&in, command) != REVISION_TRANSACTION) {
+		map_prepare_increment(self, command, out);
 		return OK;
+	}
+	map_prepare_increment(self, command, &increment);
 	command_head(out, REVISION_STAMP, 2);
 	cbor_put_uint(out, (uint64_t)msec_min(msec_max(proposer->wall, 0), PQUEUE_WALL_MAX));
-	cbor_put_bytes(out, command);
+	cbor_put_bytes(out, increment.size > 0 ? buffer_bytes(&increment) : command);
+	buffer_fini(&increment);
 	return OK;
 }
 

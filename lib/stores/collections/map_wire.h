@@ -33,7 +33,8 @@ struct map_swap {
 void map_cas(struct buffer *out, const struct map_swap *swap);
 /*
  * Adds a number, given as text, as values/sum.h does. The key keeps its TTL or lease. DONE with the sum. MISMATCH: there is no
- * sum; with the present value, if any. Needs SKILL_V0_8.
+ * sum; with the present value, if any. Needs SKILL_V0_8. In a map of JSON values, the member that accepts the command turns it
+ * into MAP_EXACT_INCREMENT, which has the same fields, and also gives MISMATCH for sum_rounds_integer.
  */
 void map_increment(struct buffer *out, struct bytes key, struct bytes by);
 

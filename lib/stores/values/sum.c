@@ -7,9 +7,11 @@
 #include <stdckdint.h>
 #include <stdio.h>
 
+#include "core/base/text.h"
 #include "stores/values/document.h"
 
 #define SUM_TEXT_SIZE 32
+#define EXACT_MAX ((UINT64_C(1) << 53) - 1) /* of the integers that a double tells apart */
 
 struct terms {
 	struct buffer first, second; /* in stored form */
@@ -59,4 +61,27 @@ bool sum_add(enum type type, const struct bytes *before, struct bytes by, struct
 	if (type == TYPE_JSON)
 		return document_read(bytes_of_text(sum), DOCUMENT_AS_GIVEN, out, &fault);
 	return type_from_text(type, bytes_of_text(sum), out) == OK;
+}
+
+static bool is_large_integer(struct bytes text)
+{
+	uint64_t magnitude;
+
+	if (!text_skip(&text, "+"))
+		(void)text_skip(&text, "-");
+	struct bytes digits = text_span(&text, TEXT_DIGITS);
+
+	return digits.size > 0 && text.size == 0 && !text_number(digits, EXACT_MAX, &magnitude);
+}
+
+bool sum_rounds_integer(enum type type, const struct bytes *before, struct bytes by)
+{
+	struct bytes first = before ? *before : bytes_of_text("0");
+	struct terms terms = {{0}, {0}};
+	bool rounds = type == TYPE_JSON && (is_large_integer(first) || is_large_integer(by)) &&
+		!read_terms(&terms, TYPE_I64, first, by);
+
+	buffer_fini(&terms.first);
+	buffer_fini(&terms.second);
+	return rounds;
 }

@@ -246,6 +246,57 @@ static void an_increment_assigns_a_revision_and_is_gated_under_its_stamp(void **
 	assert_int_equal(revision(r, "n"), BASE + 1000);
 }
 
+/* Prepares an increment of n at a member that has these capabilities. Returns those that the result needs. */
+static uint64_t prepare_increment(const struct state *map, uint64_t capabilities, struct buffer *out)
+{
+	struct buffer sent = {0};
+
+	buffer_clear(out);
+	map_increment(&sent, T("n"), T("1"));
+	map->ops->set_group(map->self, &(struct state_group){.capabilities = capabilities});
+	assert_int_equal(map->ops->prepare(map->self, &(struct state_proposer){.wall = WALL}, buffer_bytes(&sent), out), OK);
+	if (out->size == 0)
+		buffer_append(out, buffer_bytes(&sent));
+	buffer_fini(&sent);
+	return map->ops->needs(map->self, buffer_bytes(out));
+}
+
+static enum outcome outcome_of(const struct state *map, const struct buffer *command)
+{
+	struct buffer encoded = {0}, changes = {0};
+	struct result result;
+
+	map->ops->apply(map->self, &(struct state_moment){0}, buffer_bytes(command), &encoded, &changes);
+	assert_int_equal(result_decode(buffer_bytes(&encoded), &result), OK);
+	buffer_fini(&encoded);
+	buffer_fini(&changes);
+	return result.outcome;
+}
+
+static void an_increment_of_a_large_json_integer_is_refused_at_every_level(void **unused)
+{
+	struct state map = collection_new(
+		&(struct collection_shape){COLLECTION_MAP, .type = {[PART_KEY] = TYPE_STR, [PART_VALUE] = TYPE_JSON}});
+	struct buffer put = {0}, exact = {0}, older = {0}, refusal = {0};
+
+	(void)unused;
+	assert_true(prepare_increment(&map, SKILL_V0_9, &exact) & SKILL_V0_9);
+	assert_hex(&exact, "831843416e4131");
+	assert_false(prepare_increment(&map, SKILL_V0_8, &older) & SKILL_V0_9);
+	assert_int_equal(outcome_of(&map, &exact), OUTCOME_DONE);
+	map_put(&put, T("n"), T("10000000000000000001"));
+	assert_int_equal(outcome_of(&map, &put), OUTCOME_DONE);
+	assert_int_equal(outcome_of(&map, &exact), OUTCOME_MISMATCH);
+	assert_false(prepare_increment(&map, SKILL_V0_8, &refusal) & SKILL_V0_9);
+	assert_int_equal(outcome_of(&map, &refusal), OUTCOME_MISMATCH);
+	assert_int_equal(outcome_of(&map, &older), OUTCOME_DONE); /* as on a replica of 0.8 */
+	buffer_fini(&put);
+	buffer_fini(&exact);
+	buffer_fini(&older);
+	buffer_fini(&refusal);
+	map.ops->free(map.self);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -257,6 +308,7 @@ int main(void)
 		TEST(a_backup_has_no_revisions_and_a_restore_assigns_new_ones),
 		TEST(the_largest_entry_fits_with_its_revision),
 		TEST(an_increment_assigns_a_revision_and_is_gated_under_its_stamp),
+		cmocka_unit_test(an_increment_of_a_large_json_integer_is_refused_at_every_level),
 		cmocka_unit_test(only_equal_numbers_are_respelled),
 	};
 

@@ -30,6 +30,7 @@ static const struct {
 	{TYPE_F64, "inf", "-inf", NULL},
 	{TYPE_JSON, "9007199254740993", "2", "9007199254740995"},
 	{TYPE_JSON, "9223372036854775807", "1", NULL},
+	{TYPE_JSON, "10000000000000000001", "1", "1e+19"},
 	{TYPE_JSON, NULL, "0.1", "0.10000000000000001"},
 	{TYPE_JSON, "1.50", "1", "2.5"},
 	{TYPE_JSON, "1e308", "1e308", NULL},
@@ -59,9 +60,37 @@ static void sums_stay_as_they_are(void **unused)
 	}
 }
 
+static void only_large_json_integers_that_add_as_doubles_are_rounded(void **unused)
+{
+	static const struct {
+		const char *before, *by;
+		bool rounds;
+	} terms[] = {
+		{"9223372036854775808", "1", true},
+		{"-9223372036854775809", "1", true},
+		{"1", "+9223372036854775808", true},
+		{"9007199254740992", "1.0", true},
+		{"0.5", "-9007199254740992", true},
+		{"9007199254740991", "0.5", false},
+		{"9223372036854775806", "1", false},
+		{"1e19", "1", false},
+		{"10000000000000000000.5", "1", false},
+	};
+
+	(void)unused;
+	for (size_t i = 0; i < sizeof terms / sizeof terms[0]; i++) {
+		struct bytes before = bytes_of_text(terms[i].before);
+
+		assert_int_equal(sum_rounds_integer(TYPE_JSON, &before, bytes_of_text(terms[i].by)), terms[i].rounds);
+	}
+	assert_true(sum_rounds_integer(TYPE_JSON, NULL, bytes_of_text("10000000000000000001")));
+	assert_false(sum_rounds_integer(TYPE_F64, NULL, bytes_of_text("10000000000000000001")));
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(sums_stay_as_they_are)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(sums_stay_as_they_are),
+		cmocka_unit_test(only_large_json_integers_that_add_as_doubles_are_rounded)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

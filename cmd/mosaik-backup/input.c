@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,11 +17,12 @@
 #include "cmd/mosaik-backup/mapping.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
+#include "core/base/minmax.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
 
 #define READ_SIZE (1u << 20)
-#define IN_MEMORY_MAX (16u << 20)   /* bytes of a piped backup that need no temporary file */
+#define IN_MEMORY_MAX (16u << 20)   /* bytes of a copy that need no temporary file */
 #define START_SIZE 64   /* bytes that suffice to recognise a backup */
 
 static _Noreturn void refuse(const char *name, enum error error)
@@ -58,26 +60,45 @@ static bool map_file(int fd, struct backup_input *input)
 		mapping_open(fd, (size_t)about.st_size, &input->mapping);
 }
 
-/* Maps a temporary copy of a pipe. The default directory is not /tmp, which is often in memory. */
+/* The default is not /tmp, which is often in memory. */
+static const char *temporary_directory(void)
+{
+	const char *chosen = getenv("TMPDIR");
+
+	return chosen && chosen[0] ? chosen : "/var/tmp";
+}
+
+/* Exits unless `error`, an errno, is 0. */
+static void check_copy(const char *name, int error)
+{
+	if (error != 0)
+		fail(EXIT_IO, "backup", NULL, "cannot copy '%s' to a temporary file in '%s': %s; set TMPDIR", name,
+			temporary_directory(), strerror(error));
+}
+
+/* Returns a file without a name, for a copy of this size. */
+static int open_copy(const char *name, size_t size)
+{
+	char path[PATH_MAX];
+
+	check_copy(name, directory_join(temporary_directory(), "mosaik-backup.XXXXXX", path));
+	int copy = size < IN_MEMORY_MAX ? memfd_create("mosaik-backup", MFD_CLOEXEC) : mkostemp(path, O_CLOEXEC);
+
+	check_copy(name, copy < 0 || (size >= IN_MEMORY_MAX && unlink(path) != 0) ? errno : 0);
+	return copy;
+}
+
+/* Maps a temporary copy of a pipe. */
 static void map_copy(int fd, const char *name, struct backup_input *input)
 {
-	const char *chosen = getenv("TMPDIR"), *directory = chosen && chosen[0] ? chosen : "/var/tmp";
-	char path[PATH_MAX];
-	int error = directory_join(directory, "mosaik-backup.XXXXXX", path);
-	int copy = error == 0 ? mkostemp(path, O_CLOEXEC) : -1;
+	int copy = open_copy(name, input->file.size);
 
-	if (error == 0 && (copy < 0 || unlink(path) != 0))
-		error = errno;
-	while (error == 0 && input->file.size > 0) {
-		error = file_write(copy, buffer_bytes(&input->file));
+	while (input->file.size > 0) {
+		check_copy(name, file_write(copy, buffer_bytes(&input->file)));
 		buffer_clear(&input->file);
 		read_up_to(fd, name, READ_SIZE, &input->file);
 	}
-	if (error == 0 && copy >= 0 && (lseek(copy, 0, SEEK_SET) != 0 || !map_file(copy, input)))
-		error = errno;
-	if (error != 0 || copy < 0)
-		fail(EXIT_IO, "backup", NULL, "cannot copy '%s' to a temporary file in '%s': %s; set TMPDIR, or name a file",
-			name, directory, strerror(error));
+	check_copy(name, lseek(copy, 0, SEEK_SET) != 0 || !map_file(copy, input) ? errno : 0);
 	close(copy);
 	buffer_fini(&input->file);
 }
@@ -107,7 +128,8 @@ static void read_backup(int fd, const char *name, struct backup_input *input)
 	if (error == ERROR_MALFORMED || error == ERROR_NEWER_RELEASE)
 		refuse(name, error);
 	backup_fini(&input->backup);
-	if (!map_file(fd, input))
+	input->is_shared = map_file(fd, input);
+	if (!input->is_shared)
 		read_up_to(fd, name, IN_MEMORY_MAX, &input->file);
 	if (input->file.size == IN_MEMORY_MAX)
 		map_copy(fd, name, input);
@@ -125,7 +147,7 @@ void backup_input_open(const char *path, struct backup_input *out)
 
 	if (fd < 0)
 		fail(EXIT_IO, "backup", NULL, "cannot read '%s': %s", name, strerror(errno));
-	*out = (struct backup_input){.backup.count = 0};
+	*out = (struct backup_input){.name = name};
 	read_backup(fd, name, out);
 	if (!is_stdin)
 		close(fd);
@@ -136,6 +158,53 @@ void backup_input_open(const char *path, struct backup_input *out)
 			fail(EXIT_DATA, "damaged", NULL,
 				"%s '%s' in the backup '%s' has an entry that this version cannot read",
 				backup_kind_name(store->shape.kind), store->name, name);
+	}
+}
+
+static _Noreturn void refuse_changed(const struct backup_input *input)
+{
+	fail(EXIT_DATA, "damaged", NULL, "the backup '%s' has changed while it was read; nothing was restored", input->name);
+}
+
+static void append_content(struct backup_input *input, struct bytes content, int copy)
+{
+	for (size_t done = 0, size; done < content.size; done += size) {
+		size = (size_t)u64_min(content.size - done, READ_SIZE);
+		int error = file_write(copy, bytes_of(content.data + done, size));
+
+		if (error == EFAULT) /* the file was truncated */
+			refuse_changed(input);
+		check_copy(input->name, error);
+		backup_pager_count(&input->mapping, size);
+	}
+}
+
+void backup_input_detach(struct backup_input *input, const struct backup_request *request)
+{
+	struct backup_store *store = input->backup.store;
+	size_t size = 0, offset = 0;
+
+	for (size_t i = 0; i < input->backup.count; i++)
+		size += backup_is_requested(request, &store[i]) ? store[i].content.size : 0;
+	if (!input->is_shared || size == 0)
+		return;
+	int copy = open_copy(input->name, size);
+
+	for (size_t i = 0; i < input->backup.count; i++) {
+		if (!backup_is_requested(request, &store[i]))
+			store[i].content.size = 0;
+		append_content(input, store[i].content, copy);
+	}
+	mapping_close(&input->mapping);
+	check_copy(input->name, mapping_open(copy, size, &input->mapping) ? 0 : errno);
+	close(copy);
+	input->is_shared = false;
+	for (size_t i = 0; i < input->backup.count; offset += store[i++].content.size) {
+		store[i].content.data = input->mapping.file.data + offset;
+		struct id hash = backup_pager_hash(&input->mapping, store[i].content);
+
+		if (backup_is_requested(request, &store[i]) && !id_equal(&hash, &store[i].hash))
+			refuse_changed(input);
 	}
 }
 

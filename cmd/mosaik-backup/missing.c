@@ -6,9 +6,7 @@
 #include "client/backup/backup_settings.h"
 #include "cmd/shared/client/placement.h"
 #include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/setting_text.h"
 #include "core/base/memory.h"
-#include "stores/pool/pool_fit.h"
 #include "stores/pool/pool_settings.h"
 
 static bool is_listed(const struct listed_stores *listed, enum collection_kind kind, const char *name)
@@ -19,40 +17,10 @@ static bool is_listed(const struct listed_stores *listed, enum collection_kind k
 	return false;
 }
 
-/* Lowers the placement until the pool has hosts for it, or nothing is left to lower. Returns the exit status. */
-static int fit_to_pool(const struct common *common, const char *kind, const char *name, struct store_settings *settings)
-{
-	struct pool_census census;
-	int status;
-
-	do {
-		const struct pool_spec spec = pool_settings_to_spec(kind, name, settings);
-
-		status = placement_census(common, &spec, &census);
-	} while (status == EXIT_YES && pool_fit_lower(&census, settings));
-	return status;
-}
-
-static void warn_of_placement(const char *kind, const char *name, const struct store_settings *saved,
-	const struct store_settings *fitted)
-{
-	const struct store_settings lost = store_settings_select(saved, store_settings_differences(saved, fitted));
-	char advice[ADVICE_SIZE];
-
-	if (store_settings_has(&lost, SETTING_ON))
-		warn("%s '%s' was placed without its tag '%s', which no host has", kind, name, saved->tag);
-	if (saved->replicas != fitted->replicas)
-		warn("%s '%s' has fewer replicas than when it was saved, because the pool has too few hosts for it", kind,
-			name);
-	if (lost.named != 0)
-		inform("when the pool has the hosts, run %s", setting_text_edit_command(kind, name, &lost, advice));
-}
-
 static int create_store(const struct common *common, const struct backup_store *saved, const char *name)
 {
 	const char *kind = backup_kind_name(saved->shape.kind);
 	const struct store_settings founding = backup_settings_founding(saved);
-	struct store_settings fitted = founding;
 	struct pool_spec spec = pool_settings_to_spec(kind, name, &founding);
 
 	if (!id_is_zero(&saved->key) || strlen(name) > POOL_NAME_MAX || !pool_spec_is_valid(&spec)) {
@@ -60,14 +28,8 @@ static int create_store(const struct common *common, const struct backup_store *
 			id_is_zero(&saved->key) ? "name" : "key");
 		return EXIT_UNAVAILABLE;
 	}
-	int status = fit_to_pool(common, kind, name, &fitted);
+	int status = placement_ensure(common, &spec, &founding);
 
-	if (status != EXIT_YES)
-		return status;
-	spec = pool_settings_to_spec(kind, name, &fitted);
-	status = placement_ensure(common, &spec, &fitted);
-	if (status == EXIT_YES)
-		warn_of_placement(kind, name, &founding, &fitted);
 	if (status == EXIT_YES && saved->settings.named == 0)
 		inform("%s '%s' was saved with 0.7, so only its types, capacity and retention are known; "
 		       "its other settings have their defaults",

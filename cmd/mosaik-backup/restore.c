@@ -103,7 +103,10 @@ static int report_unserved(const struct job *job, const struct backup_store *sav
 
 	backup_types_print(&saved->shape, &types);
 	report("no-replica",
-		(const char *const[]){"add --create, or serve the store with the saved kind and types first", NULL},
+		(const char *const[]){job->settings->creates
+				? "create or serve the store with the saved kind and types, and restore it again"
+				: "add --create, or serve the store with the saved kind and types first",
+			NULL},
 		"%s '%s' with types %.*s is not served on network '%s'%s", kind, saved->name, (int)types.size,
 		(const char *)buffer_bytes(&types).data, job->settings->common.network_text,
 		stores_have(&job->listed, saved->name) ? "; the store of that name has another kind, types or id" : "");
@@ -179,10 +182,12 @@ static void limit_stall(const struct common *common, struct remote *remote)
 		remote_deadline(remote, remote_now(remote) + msec_max(STALL_MAX, common->has_wait ? common->wait : 0));
 }
 
-static void send_all(const struct common *common, struct remote *remote, struct backup_restore *restore)
+/* Sends commands until the restore ends or reaches the step `until`. */
+static void send_until(const struct common *common, struct remote *remote, struct backup_restore *restore,
+	enum restore_step until)
 {
 	remote_set_idempotent(remote, true);
-	while (restore->step != RESTORE_STEP_FINISHED && restore->step != RESTORE_STEP_END) {
+	while (restore->step != RESTORE_STEP_FINISHED && restore->step != RESTORE_STEP_END && restore->step != until) {
 		struct client_request request = {.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&restore->command)};
 		struct client_fact answer = {0};
 		struct restore_reply reply;
@@ -271,18 +276,52 @@ static int report_unchanged(struct remote *remote, const struct backup_restore *
 	return remote_outcome(remote, restore->error == ERROR_INDETERMINATE ? ERROR_TIMEOUT : restore->error);
 }
 
-/* Frees the remote. Returns the exit status. Sets *version if the content was replaced. */
-static int restore_into(const struct common *common, struct remote *remote, const struct backup_store *saved, uint64_t *version)
+/* Returns EXIT_YES if the restore would erase nothing that the user has not chosen to lose. */
+static int check_loss(const struct job *job, struct remote *remote, const struct backup_store *saved)
 {
+	struct store_info info;
+
+	if (backup_may_erase(&job->request))
+		return EXIT_YES;
+	limit_stall(&job->settings->common, remote);
+	enum error error = remote_settings_query(remote, QUERY_STRONG, &info);
+
+	if (error != OK)
+		return remote_outcome(remote, error);
+	if (info.entries == 0)
+		return EXIT_YES;
+	report("not-empty", NULL, "%s '%s' has %" PRIu64 " entr%s; to erase its writes since the backup, name it, or add --force",
+		collection_kind_name(saved->shape.kind), saved->name, info.entries, info.entries == 1 ? "y" : "ies");
+	return EXIT_DATA;
+}
+
+/* Returns the status of check_loss. It checks again before the commit, because a client may write during a long upload. */
+static int send_all(const struct job *job, struct remote *remote, const struct backup_store *saved,
+	struct backup_restore *restore)
+{
+	send_until(&job->settings->common, remote, restore, RESTORE_STEP_COMMIT);
+	int status = restore->step == RESTORE_STEP_COMMIT ? check_loss(job, remote, saved) : EXIT_YES;
+
+	if (status != EXIT_YES)
+		backup_restore_cancel(restore);
+	send_until(&job->settings->common, remote, restore, RESTORE_STEP_END);
+	return status;
+}
+
+/* Returns the exit status of a store that is unchanged; otherwise *effect decides it. Sets *version if it was replaced. */
+static int restore_into(const struct job *job, struct remote *remote, const struct backup_store *saved,
+	enum restore_effect *effect, uint64_t *version)
+{
+	const struct common *common = &job->settings->common;
 	const char *kind = collection_kind_name(saved->shape.kind);
 	struct backup_restore restore;
 	struct keypair random;
 	enum error raised = saved->shape.kind == COLLECTION_PQUEUE ? raise_tokens(common, remote, saved) : OK;
-	int status = EXIT_YES;
 
 	key_random(&random);
 	backup_restore_init(&restore, saved, &random.public_key);
-	send_all(common, remote, &restore);
+	int status = send_all(job, remote, saved, &restore);
+
 	if (restore.effect == RESTORE_REPLACED) {
 		*version = restore.version;
 		warn_of_lower_version(saved, restore.version);
@@ -295,15 +334,12 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 		report("indeterminate", (const char *const[]){"check the store, or restore it again", NULL},
 			"%s '%s' has either its old or the saved content; the reply was lost", kind, saved->name);
 	} else {
-		status = report_unchanged(remote, &restore, saved);
+		if (status == EXIT_YES)
+			status = report_unchanged(remote, &restore, saved);
 		if (restore.step == RESTORE_STEP_END)
 			send_end(remote, &restore);
 	}
-	status = remote_free(remote, status);
-	if (restore.effect != RESTORE_UNCHANGED)
-		status = restore.effect == RESTORE_REPLACED ? EXIT_YES : EXIT_DEADLINE;
-	else if (status == EXIT_DEADLINE)
-		status = EXIT_TEMPORARY; /* no COMMIT was applied, whatever became of the last part */
+	*effect = restore.effect;
 	backup_restore_fini(&restore);
 	return status;
 }
@@ -316,12 +352,19 @@ static int replace_collection(struct job *job, const struct backup_store *saved,
 					  .permission = ACCESS_WRITE,
 					  .waiting = WAITS_FOR_FAILOVER,
 					  .knows_outcome = true}};
+	enum restore_effect effect = RESTORE_UNCHANGED;
 	int status;
 	struct remote *remote = store_open(job->settings, target, &link, &status);
 
 	if (remote == NULL)
 		return status;
-	return restore_into(&job->settings->common, remote, saved, version);
+	status = check_loss(job, remote, saved);
+	if (status == EXIT_YES)
+		status = restore_into(job, remote, saved, &effect, version);
+	status = remote_free(remote, status);
+	if (effect != RESTORE_UNCHANGED)
+		return effect == RESTORE_REPLACED ? EXIT_YES : EXIT_DEADLINE;
+	return status == EXIT_DEADLINE ? EXIT_TEMPORARY : status; /* no COMMIT was applied, whatever became of the last part */
 }
 
 /* Returns the exit status. */
@@ -401,6 +444,7 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 			.key = keys,
 			.keys = settings->keys.count,
 			.into = settings->into,
+			.is_forced = settings->force,
 			.saved_id = settings->saved_id,
 			.target_id = settings->id}};
 	int status = EXIT_YES;
@@ -416,6 +460,7 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 		keys[i] = store_key_fingerprint(settings, settings->keys.text[i]);
 	backup_input_open(path, &input);
 	check_names(&job.request, path);
+	backup_input_detach(&input, &job.request);
 	if (settings->creates)
 		status = missing_create(settings, &job.request, &job.created);
 	find_targets(&job, path);

@@ -10,7 +10,7 @@
 static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", NULL, "try this store key; repeatable"},
 	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "restore every store of the backup"},
-	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "replace FILE even if it has other or later data"},
+	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "replace a FILE, or with --all a store, that has other data"},
 	{0, "into", OPTION_TEXT, FIELD(into, const char *), "NAME", NULL, "restore one STORE under another name"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "restore into the store whose id starts with ID"},
 	{0, "saved-id", OPTION_TEXT, FIELD(saved_id, const char *), "ID", NULL,
@@ -30,8 +30,9 @@ static const struct backup_row subcommands[] = {
 		save_run},
 	{{"list", "FILE", "verify a backup and list its stores; - is stdin", .options = "json columns"}, list_run},
 	{{"restore", "FILE STORE...|--all", "replace the content of these stores",
-		 .options = "key ticket raw-ticket require-ticket all into id saved-id create",
+		 .options = "key ticket raw-ticket require-ticket all force into id saved-id create",
 		 .page = "Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
+			 "Without --force, --all restores only the stores that are empty.\n"
 			 "Example: mosaik-backup restore all.mosaik conf"},
 		restore_run},
 	{.row.name = NULL},

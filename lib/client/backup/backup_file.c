@@ -165,8 +165,11 @@ enum error backup_open(struct bytes file, struct backup_pager *pager, struct bac
 	if (rest.size < ID_SIZE)
 		return ERROR_BAD_SIGNATURE;
 	rest.size -= ID_SIZE;
+	/* The hash comes last, so that it also covers a header that another process changed before it was read. */
+	bool is_indexed = read_sections(rest, pager, &backup);
+
 	hash = backup_pager_hash(pager, bytes_of(file.data, file.size - ID_SIZE));
-	if (memcmp(hash.byte, rest.data + rest.size, ID_SIZE) != 0 || !read_sections(rest, pager, &backup)) {
+	if (!is_indexed || memcmp(hash.byte, rest.data + rest.size, ID_SIZE) != 0) {
 		backup_fini(&backup);
 		return ERROR_BAD_SIGNATURE;
 	}

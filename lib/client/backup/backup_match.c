@@ -34,6 +34,11 @@ bool backup_is_requested(const struct backup_request *request, const struct back
 	return is_named && has_prefix(&saved->id, request->saved_id);
 }
 
+bool backup_may_erase(const struct backup_request *request)
+{
+	return request->operands > 0 || request->is_forced;
+}
+
 const char *backup_target_name(const struct backup_request *request, const struct backup_store *saved)
 {
 	return request->into != NULL ? request->into : saved->name;

@@ -27,6 +27,7 @@ struct backup_request {
 	size_t keys;
 	const char *saved_id, *target_id;   /* prefixes in hex; NULL: any */
 	const char *into;   /* the name of the target; NULL: the saved name */
+	bool is_forced;
 	const struct backup_target *target;
 	size_t targets;
 };
@@ -45,6 +46,8 @@ enum backup_match {
 bool backup_operand_names(const char *operand, enum collection_kind kind, const char *name);
 /* Whether the operands and saved_id include this store. Does not use the targets. */
 bool backup_is_requested(const struct backup_request *request, const struct backup_store *saved);
+/* Whether a target that has entries may lose them: the request names its stores, or is forced. */
+bool backup_may_erase(const struct backup_request *request);
 const char *backup_target_name(const struct backup_request *request, const struct backup_store *saved);
 /* saved: of request->backup. Sets *out for MATCH_FOUND, MATCH_OTHER_STORE and MATCH_SEVERAL_SAVED. */
 enum backup_match backup_match(const struct backup_request *request, const struct backup_store *saved,

@@ -98,11 +98,9 @@ msec backup_restore_reply(struct backup_restore *restore, msec now, const struct
 		on_result(restore, &result, reply->position);
 		return now;
 	}
-	if (error == ERROR_NO_CAPACITY) { /* the upload would block other writes until its timeout */
+	if (error == ERROR_NO_CAPACITY) {
 		restore->error = error;
-		restore->step = RESTORE_STEP_END;
-		buffer_clear(&restore->command);
-		staging_end(&restore->command, &restore->upload);
+		backup_restore_cancel(restore);
 		return now;
 	}
 	restore->give_up_at = msec_min(restore->give_up_at, now + BACKUP_RESTORE_PATIENCE);
@@ -111,4 +109,12 @@ msec backup_restore_reply(struct backup_restore *restore, msec now, const struct
 	restore->error = error;
 	restore->step = RESTORE_STEP_FINISHED;
 	return now;
+}
+
+/* The upload would block other writes until its timeout. */
+void backup_restore_cancel(struct backup_restore *restore)
+{
+	restore->step = RESTORE_STEP_END;
+	buffer_clear(&restore->command);
+	staging_end(&restore->command, &restore->upload);
 }

@@ -57,5 +57,7 @@ void backup_restore_init(struct backup_restore *restore, const struct backup_sto
 void backup_restore_fini(struct backup_restore *restore);
 /* Returns when to send restore->command. */
 msec backup_restore_reply(struct backup_restore *restore, msec now, const struct restore_reply *reply);
+/* Before COMMIT is sent: replaces the next command by the one that discards the upload. */
+void backup_restore_cancel(struct backup_restore *restore);
 
 #endif

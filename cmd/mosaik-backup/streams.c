@@ -8,6 +8,7 @@
 #include "cmd/shared/options/exit.h"
 #include "core/base/minmax.h"
 #include "core/wire/advice.h"
+#include "core/wire/skill.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
 #define RETRY_AFTER 200 /* msec */
@@ -161,6 +162,21 @@ static int inspect_target(const struct common *common, struct remote *remote, st
 	return whole.is_editable ? EXIT_YES : remote_outcome(remote, ERROR_OLDER_MEMBER);
 }
 
+static void warn_of_lost_framing(const char *name, const struct saved_stream *stream)
+{
+	if (record_form_at(stream->forms, stream->records.first, stream->records.end) != RECORD_FORM_UNKNOWN)
+		warn("stream '%s' cannot get the framing of its records before 'mosaik node end-upgrade'; "
+		     "for an exact copy of them, consumers need -F raw",
+			name);
+}
+
+static struct restore_reply propose(const struct common *common, struct remote *remote, const struct stream_restore *restore)
+{
+	if (restore->kind == STREAM_RESTORE_FORMS && !remote_has_capabilities(remote, SKILL_V0_9))
+		return (struct restore_reply){.reason = ERROR_OLDER_MEMBER};
+	return ask(common, remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&restore->command)});
+}
+
 static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
 	const struct restore_plan *plan, uint64_t *version)
 {
@@ -172,8 +188,12 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	backup_stream_restore_init(&restore, stream, &saved->hash);
 	remote_set_idempotent(remote, true);
 	while (step == STREAM_RESTORE_CONTINUES && reply.reason == OK) {
-		reply = ask(common, remote,
-			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&restore.command)});
+		reply = propose(common, remote, &restore);
+		if (reply.reason == ERROR_OLDER_MEMBER && restore.kind == STREAM_RESTORE_FORMS) {
+			warn_of_lost_framing(saved->name, stream);
+			backup_stream_restore_omit_forms(&restore);
+			reply = propose(common, remote, &restore);
+		}
 		if (reply.reason == OK)
 			step = backup_stream_restore_result(&restore, reply.result);
 	}

@@ -30,6 +30,7 @@ struct collector_batch {
 	struct blob *records;   /* NULL once written */
 	uint64_t count;         /* 0: the end */
 	struct stamp stamp;
+	struct relayed_form form;
 	size_t credit;          /* bytes */
 	uint64_t received;      /* on the link, including this batch */
 	uint64_t end;           /* once written: our offset after it */
@@ -61,6 +62,7 @@ void collector_open(struct collector *collector, struct spool *spool, struct ses
 		.from = {.kind = ORIGIN_OLDEST},
 		.label = collector->label,
 		.wants_about = true,
+		.wants_input_ends = true,
 		.wants_stamps = true,
 		.rejoins = true};
 	char peer[ID_SHORT_SIZE];
@@ -97,11 +99,8 @@ static void take_batch(struct collector *collector, struct collector_link *link,
 		.credit = blob_size(fact->message),
 		.received = link->received += fact->count};
 
-	if (fact->about.forms.form == RECORD_FORM_RAW && !collector->has_warned_of_raw) {
-		warn("stream '%s' was sent with -F raw, which a collector does not pass on; its consumers need -F raw",
-			collector->source);
-		collector->has_warned_of_raw = true;
-	}
+	batch.form = form_relay_add(&collector->relay, &fact->peer, fact->about.forms, fact->sequence, fact->sequence + fact->count);
+	collector->arrived_records += fact->count;
 	memcpy(batch.records->data + batch.records->end, fact->records.data, fact->records.size);
 	batch.records->end += fact->records.size;
 	batch.stamp.again = fact->again > fact->sequence;
@@ -177,6 +176,8 @@ void collector_on_fact(struct collector *collector, const struct streams_fact *f
 		put(&collector->arrived, (struct collector_batch){.link = fact->link});
 	else if (fact->kind == CONSUMER_LOST)
 		free_link(number_table_remove(&collector->links, fact->link));
+	if (form_relay_is_complete(&collector->relay, &fact->peer, fact->about.forms))
+		collector->input_end = collector->arrived_records;
 	blob_drop(fact->message);
 }
 
@@ -201,6 +202,26 @@ static void acknowledge(struct collector *collector, uint64_t synced)
 	}
 }
 
+static void note_input_end(struct collector *collector, msec now)
+{
+	if (collector->input_end == 0 || collector->input_end != collector->records)
+		return;
+	spool_complete_input(collector->spool, now);
+	collector->input_end = 0;
+}
+
+static void write_batch(struct collector *collector, msec now, const struct collector_batch *batch)
+{
+	struct spool *spool = collector->spool;
+
+	if (batch->form.start != FORM_RELAY_CONTINUES)
+		spool->ops->begin_input(spool->journal, batch->form.form, spool_written(spool) + batch->form.start);
+	collector->records += batch->count;
+	collector->bytes += blob_size(batch->records);
+	spool_write(spool, now, (struct spool_batch){batch->records, batch->count, batch->stamp});
+	note_input_end(collector, now);
+}
+
 void collector_turn(struct collector *collector, msec now, uint64_t synced)
 {
 	struct collector_batch batch;
@@ -215,15 +236,13 @@ void collector_turn(struct collector *collector, msec now, uint64_t synced)
 		collector->missing_source = collector->source;
 		collector->absent_at = MSEC_NEVER;
 	}
+	note_input_end(collector, now);
 	while (!collector->is_stopping && spool_has_room(collector->spool, false) &&
 		queue_take(&collector->arrived, &batch, sizeof batch)) {
 		struct collector_link *link = number_table_get(&collector->links, batch.link);
 
-		if (batch.count > 0) {
-			collector->records += batch.count;
-			collector->bytes += blob_size(batch.records);
-			spool_write(collector->spool, now, (struct spool_batch){batch.records, batch.count, batch.stamp});
-		}
+		if (batch.count > 0)
+			write_batch(collector, now, &batch);
 		if (link && batch.count > 0)
 			link->written = batch.received;
 		stamp_drop(&batch.stamp);

@@ -2,12 +2,13 @@
  * collector.h - --collect: the records come from all producers of another stream instead of stdin.
  *
  * The collector is a consumer group of one member. It acknowledges a record when the record is synced here, so a crash on
- * either side leaves at least one copy. Each record keeps its origin and its redelivery mark.
+ * either side leaves at least one copy. Each record keeps its origin, its framing and its redelivery mark.
  */
 #ifndef PRODUCE_COLLECTOR_H
 #define PRODUCE_COLLECTOR_H
 
 #include "cmd/mosaik-produce/spool.h"
+#include "streams/records/form_relay.h"
 
 struct collector {
 	struct spool *spool;
@@ -24,7 +25,9 @@ struct collector {
 	const char *target; /* the replicated stream, which outlives the spool; NULL: none, or the warning was printed */
 	msec absent_at; /* when to warn that no producer has connected; MSEC_NEVER: not at all */
 	const char *missing_source; /* `source` from that warning until a producer connects; otherwise NULL */
-	bool has_warned_of_raw;
+	struct form_relay relay;   /* of the batches that have arrived */
+	uint64_t arrived_records;  /* in this run, as `records` */
+	uint64_t input_end;        /* of these: the number with which the last whole raw input ends; 0: none, or it is noted */
 	bool is_stopping;
 };
 

@@ -146,7 +146,7 @@ static void put_each(struct dead_letters *letters, struct bytes rest, const stru
 	struct bytes record;
 
 	while (records_next(&rest, &record)) {
-		if (record_write_one(letters->framing, letters->output, record, origin) == OK)
+		if (record_write_one(FRAMING_NULL, letters->output, record, origin) == OK)
 			continue;
 		if (letters->unwritable++ == 0 && !letters->needs_all)
 			warn("a record contains a NUL byte, so it cannot be written to '%s' with this framing", letters->path);
@@ -157,7 +157,7 @@ static void warn_of_line_feed(struct dead_letters *letters, struct bytes rest)
 {
 	struct bytes record;
 
-	while (letters->framing == FRAMING_LINES && !letters->has_split && records_next(&rest, &record)) {
+	while (!letters->has_split && records_next(&rest, &record)) {
 		letters->has_split = record.size > 0 && memchr(record.data, '\n', record.size) != NULL;
 		if (letters->has_split)
 			warn("a record contains a line feed, so it takes several lines in '%s'; -F json keeps it whole",
@@ -165,15 +165,28 @@ static void warn_of_line_feed(struct dead_letters *letters, struct bytes rest)
 	}
 }
 
-void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
-	uint64_t ticket)
+/* A framing that delimits any bytes keeps every record exact, so it stays. */
+static enum framing framing_of(const struct dead_letters *letters, enum record_form form)
 {
+	if (framing_form(letters->framing) == RECORD_FORM_DELIMITED)
+		return letters->framing;
+	if (form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE)
+		return FRAMING_RAW;
+	return form == RECORD_FORM_NULL ? FRAMING_NULL : letters->framing;
+}
+
+void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
+	enum record_form form, uint64_t ticket)
+{
+	enum framing framing = framing_of(letters, form);
+
 	if (!letters->output)
 		return;
-	warn_of_line_feed(letters, batch->records);
-	if (letters->framing == FRAMING_NULL)
+	if (framing == FRAMING_LINES)
+		warn_of_line_feed(letters, batch->records);
+	if (framing == FRAMING_NULL)
 		put_each(letters, batch->records, origin);
-	else if (record_write(letters->framing, letters->output, batch, origin) != OK)
+	else if (record_write(framing, letters->output, batch, origin) != OK)
 		letters->unwritable += batch->most;
 	letters->records += batch->most;
 	letters->put = ticket > letters->put ? ticket : letters->put;

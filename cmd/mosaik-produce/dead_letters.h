@@ -42,9 +42,9 @@ struct dead_letters {
 
 /* Exits with status 74 if the file cannot be opened. path: borrowed. */
 void dead_letters_open(struct dead_letters *letters, struct uv_loop_s *loop, const char *path, enum framing framing);
-/* ticket: 0 for records that the producer never had. */
+/* form: as the journal knows it; the records may be from another input. ticket: 0 for records that the producer never had. */
 void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
-	uint64_t ticket);
+	enum record_form form, uint64_t ticket);
 bool dead_letters_are_full(const struct dead_letters *letters); /* backpressure: the input should wait */
 struct spool_writes dead_letters_writes(const struct dead_letters *letters);
 /*

@@ -89,7 +89,7 @@ static void on_dead_letter(struct produce *produce, const struct streams_fact *f
 
 	origin.picked = fact->picked;
 	dead_letters_put(&produce->dead_letters, &(struct record_batch){fact->message, fact->records, fact->count}, &origin,
-		fact->ticket);
+		record_form_at(produce->files.forms.span, fact->sequence, fact->sequence + fact->count), fact->ticket);
 }
 
 /* An answer is complete, or will never come. Answers are printed in the order of the records. */
@@ -178,7 +178,8 @@ static bool dead_letter(void *self, struct spool_batch batch, uint64_t offset)
 	struct produce *produce = self;
 	struct record_origin origin = origin_at(produce, offset);
 
-	dead_letters_put(&produce->dead_letters, &(struct record_batch){batch.records, blob_bytes(batch.records), batch.count}, &origin, 0);
+	dead_letters_put(&produce->dead_letters, &(struct record_batch){batch.records, blob_bytes(batch.records), batch.count}, &origin,
+		RECORD_FORM_UNKNOWN, 0);
 	return produce->settings.undelivered != NULL;
 }
 

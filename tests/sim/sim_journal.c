@@ -202,7 +202,7 @@ static void complete(void *self)
 
 const struct spool_journal_ops sim_journal_ops = {state, free_bytes, append, next_synced, start_read, next_read, next_damage,
 	offset_at, measure, put_offsets, offsets_reserved, trim, scan, enqueued, import_part, next_command, close_journal,
-	complete, NULL};
+	complete, NULL, NULL};
 
 static void discard_unsynced(struct sim_journal *journal)
 {

@@ -106,6 +106,7 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	case CONSUMER_OVERSIZED:
 	case CONSUMER_DAMAGED:
 	case CONSUMER_IGNORED:
+	case CONSUMER_INPUT_ENDED:
 		break;
 	}
 }

@@ -567,6 +567,7 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case CONSUMER_OVERSIZED:
 	case CONSUMER_DAMAGED:
 	case CONSUMER_IGNORED:
+	case CONSUMER_INPUT_ENDED:
 	case CONSUMER_LOST:
 		break;
 	}

@@ -13,6 +13,7 @@
 #define STREAMS_LINE BACKUP_MAGIC "2\n"
 #define HEADER_FIELDS 8
 #define SETTINGS_PREFIX "\x68settings" /* CBOR: a text. No item of a collection or a stream begins with one */
+#define FORMS_PREFIX "\x67" "framing"
 #define MARK_END 0x40         /* CBOR: the empty byte string */
 #define MARK_ABANDONED 0xf6   /* CBOR: null */
 
@@ -94,6 +95,18 @@ static bool read_content(struct bytes *rest, struct backup_store *store)
 	return rest->size > 0;
 }
 
+static bool read_forms(struct bytes rest, struct backup_store *section)
+{
+	struct bytes item;
+	struct cbor in;
+
+	if (!sequence_next(&rest, &item) || !text_skip(&item, FORMS_PREFIX))
+		return true;
+	cbor_init(&in, item);
+	section->forms = record_form_get_span(&in);
+	return cbor_end(&in) == OK;
+}
+
 /* For an abandoned section. Returns false if it has settings that are invalid for its kind. */
 static bool read_settings(struct backup_store *section)
 {
@@ -102,7 +115,7 @@ static bool read_settings(struct backup_store *section)
 	if (!sequence_next(&rest, &item) || !text_skip(&item, SETTINGS_PREFIX))
 		return true;
 	return store_settings_decode(item, &section->settings) == OK &&
-		store_settings_invalid(&section->settings, backup_kind_name(section->shape.kind)) == 0;
+		store_settings_invalid(&section->settings, backup_kind_name(section->shape.kind)) == 0 && read_forms(rest, section);
 }
 
 static bool read_sections(struct bytes rest, struct backup_pager *pager, struct backup *backup)
@@ -122,8 +135,10 @@ static bool read_sections(struct bytes rest, struct backup_pager *pager, struct 
 				return false;
 			continue;
 		}
-		if (id_equal(&abandoned.id, &store.id) && abandoned.shape.kind == store.shape.kind)
+		if (id_equal(&abandoned.id, &store.id) && abandoned.shape.kind == store.shape.kind) {
 			store.settings = abandoned.settings;
+			store.forms = abandoned.forms;
+		}
 		abandoned = (struct backup_store){0};
 		store.hash = backup_pager_hash(pager, store.content);
 		if (!skip_mark(&rest, MARK_END) || !skip_prefix(&rest, bytes_of(store.hash.byte, ID_SIZE)) ||
@@ -272,13 +287,18 @@ static void begin_section(struct backup_writer *writer, const struct backup_stor
 	buffer_fini(&framed);
 }
 
-static void put_settings(struct backup_writer *writer, const struct store_settings *settings)
+static void put_settings(struct backup_writer *writer, const struct backup_store *store)
 {
 	struct buffer item = {0}, framed = {0};
 
 	buffer_append(&item, bytes_of_text(SETTINGS_PREFIX));
-	store_settings_put(&item, settings);
+	store_settings_put(&item, &store->settings);
 	sequence_put(&framed, buffer_bytes(&item));
+	if (store->forms.form != RECORD_FORM_UNKNOWN) {
+		buffer_assign(&item, bytes_of_text(FORMS_PREFIX));
+		record_form_put_span(&item, store->forms);
+		sequence_put(&framed, buffer_bytes(&item));
+	}
 	put(writer, buffer_bytes(&framed));
 	buffer_fini(&item);
 	buffer_fini(&framed);
@@ -287,10 +307,10 @@ static void put_settings(struct backup_writer *writer, const struct store_settin
 /* 0.7 refuses a longer header and an unknown item, but skips an abandoned section. */
 void backup_write_header(struct backup_writer *writer, const struct backup_store *store)
 {
-	if (store->settings.named != 0) {
+	if (store->settings.named != 0 || store->forms.form != RECORD_FORM_UNKNOWN) {
 		ASSERT(store_settings_invalid(&store->settings, backup_kind_name(store->shape.kind)) == 0);
 		begin_section(writer, store);
-		put_settings(writer, &store->settings);
+		put_settings(writer, store);
 	}
 	begin_section(writer, store);
 }

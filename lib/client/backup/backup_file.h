@@ -5,7 +5,8 @@
  *      section   header  content  0x40  BLAKE3 of the content
  *                header  content  0xf6                           abandoned: readers skip it
  *                header  settings  0xf6                          the settings of the next section, which 0.7 skips
- *      settings  one item: the text "settings", then consensus/state/store_settings.h
+ *      settings  an item: the text "settings", then consensus/state/store_settings.h. A stream may have
+ *                a second one, which 0.8 ignores: the text "framing", then a span of streams/records/record_form.h
  *      header    a CBOR byte string that holds [kind, name, types, capacity, version, saved_at, id, key, history];
  *                `history` may be absent
  *      content   the output of `items` (state/state.h): CBOR byte strings, none of them empty
@@ -21,6 +22,7 @@
 #include "client/backup/backup_kind.h"
 #include "client/backup/backup_pager.h"
 #include "consensus/state/store_settings.h"
+#include "streams/records/record_form.h"
 
 #define BACKUP_NAME_MAX 255      /* bytes of a store's name */
 #define BACKUP_STORES_MAX 65536
@@ -28,6 +30,7 @@
 struct backup_store {
 	struct collection_shape shape; /* with the founding capacity */
 	struct store_settings settings; /* when it was saved; none is named in a backup of 0.7 */
+	struct form_span forms; /* of the records of a stream; zero: unknown */
 	char name[BACKUP_NAME_MAX + 1];
 	uint64_t version;       /* of the store when it was read */
 	uint64_t saved_at;      /* msec since 1970, by the clock of the client */

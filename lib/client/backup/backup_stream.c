@@ -4,6 +4,7 @@
 #include "client/backup/backup_groups.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "core/wire/cbor.h"
 #include "stores/collections/sequence.h"
 
 #define LOG_MAX (16u * MIB) /* bytes in the Raft log between two snapshots */
@@ -47,7 +48,7 @@ static bool read_pages(struct bytes rest, const struct stream_extents *extents, 
 enum error backup_stream_read(const struct backup_store *store, struct saved_stream *out, struct state *state)
 {
 	const struct bytes content = store->content;
-	struct saved_stream saved = {.items = {content.data, 0}, .pager = store->pager};
+	struct saved_stream saved = {.items = {content.data, 0}, .pager = store->pager, .forms = store->forms};
 	struct state loaded = stream_state_new();
 	struct bytes rest = content, item;
 
@@ -130,6 +131,22 @@ static enum stream_save_phase on_items(struct stream_save *save, uint64_t wall, 
 												  : STREAM_SAVE_MALFORMED;
 }
 
+/* The first answer may start with the forms. */
+static enum stream_save_phase on_first_items(struct stream_save *save, uint64_t wall, struct restore_reply reply)
+{
+	struct cbor in;
+
+	cbor_init(&in, reply.result);
+	save->section->store.forms = (struct form_span){0};
+	if (reply.reason == OK && cbor_peek(&in) == CBOR_ARRAY) {
+		save->section->store.forms = record_form_get_span(&in);
+		if (in.failed)
+			return STREAM_SAVE_MALFORMED;
+		reply.result = bytes_of(in.data.data + in.at, in.data.size - in.at);
+	}
+	return on_items(save, wall, &reply);
+}
+
 static enum stream_save_phase on_records(struct stream_save *save, const struct restore_reply *reply)
 {
 	struct buffer item = {0}, framed = {0};
@@ -205,7 +222,9 @@ static enum stream_save_phase on_info(struct stream_save *save, const struct res
 struct stream_query backup_stream_ask(const struct stream_save *save)
 {
 	ASSERT(save->phase < STREAM_SAVE_DONE);
-	if (save->phase == STREAM_SAVE_ITEMS || save->phase == STREAM_SAVE_LOSSES)
+	if (save->phase == STREAM_SAVE_ITEMS)
+		return (struct stream_query){STREAM_QUERY_ITEMS, STREAM_QUERY_WITH_FORMS, save->section->offset};
+	if (save->phase == STREAM_SAVE_LOSSES)
 		return (struct stream_query){STREAM_QUERY_ITEMS, .number = save->section->offset};
 	if (save->phase == STREAM_SAVE_RECORDS)
 		return (struct stream_query){STREAM_QUERY_RECORDS, STREAM_QUERY_AS_STORED, save->unsaved.first};
@@ -217,7 +236,7 @@ bool backup_stream_answer(struct stream_save *save, uint64_t wall, const struct 
 	if (reply->reason != OK && reply->reason != ERROR_STALE && reply->reason != ERROR_STREAM_NOT_FOUND)
 		return false;
 	if (save->phase == STREAM_SAVE_ITEMS)
-		save->phase = on_items(save, wall, reply);
+		save->phase = save->section->offset == 0 ? on_first_items(save, wall, *reply) : on_items(save, wall, reply);
 	else if (save->phase == STREAM_SAVE_RECORDS)
 		save->phase = on_records(save, reply);
 	else if (save->phase == STREAM_SAVE_LOSSES)
@@ -262,6 +281,16 @@ static void set_items_command(struct stream_restore *restore)
 	set_command(restore, (struct stream_command){STREAM_RESTORE_ITEMS, .bytes = buffer_bytes(&items)});
 	buffer_fini(&items);
 	buffer_fini(&restored);
+}
+
+static void set_forms_command(struct stream_restore *restore)
+{
+	struct buffer forms = {0};
+
+	record_form_put_span(&forms, restore->unsent.forms);
+	set_command(restore, (struct stream_command){STREAM_RESTORE_FORMS, .bytes = buffer_bytes(&forms)});
+	restore->unsent.forms = (struct form_span){0};
+	buffer_fini(&forms);
 }
 
 /* Replaces a command with compressed batches by its plain form. Returns false for any other command. */
@@ -358,7 +387,15 @@ enum stream_restore_step backup_stream_restore_result(struct stream_restore *res
 		set_page_command(restore, take_batches(&restore->page));
 	else if (unsent->items.size > 0)
 		set_items_command(restore);
+	else if (unsent->forms.form != RECORD_FORM_UNKNOWN)
+		set_forms_command(restore);
 	else
 		set_command(restore, (struct stream_command){STREAM_RESTORE_END, .offset = unsent->records.end});
 	return STREAM_RESTORE_CONTINUES;
+}
+
+void backup_stream_restore_omit_forms(struct stream_restore *restore)
+{
+	ASSERT(restore->kind == STREAM_RESTORE_FORMS);
+	set_command(restore, (struct stream_command){STREAM_RESTORE_END, .offset = restore->unsent.records.end});
 }

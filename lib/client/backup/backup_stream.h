@@ -19,6 +19,7 @@ struct saved_stream {
 	struct bytes items, pages; /* parts of the content */
 	struct range records;
 	struct backup_pager *pager; /* may be NULL */
+	struct form_span forms; /* zero: unknown */
 	struct range finished; /* see backup_groups_restore */
 };
 
@@ -83,5 +84,7 @@ struct restore_forecast backup_stream_forecast(const struct saved_stream *saved,
 void backup_stream_restore_init(struct stream_restore *restore, const struct saved_stream *saved, const struct id *backup);
 void backup_stream_restore_fini(struct stream_restore *restore);
 enum stream_restore_step backup_stream_restore_result(struct stream_restore *restore, struct bytes encoded);
+/* If the stream cannot take STREAM_RESTORE_FORMS, this replaces that command by the next one. */
+void backup_stream_restore_omit_forms(struct stream_restore *restore);
 
 #endif

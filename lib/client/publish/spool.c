@@ -330,7 +330,8 @@ void spool_complete_input(struct spool *spool, msec now)
 
 	if (spool->journal)
 		spool->ops->complete(spool->journal);
-	node_set_forms(spool->node, now, spool->producer, spool->journal ? spool_state(spool).forms : forms);
+	if (spool->producer) /* a forwarder reads the forms itself */
+		node_set_forms(spool->node, now, spool->producer, spool->journal ? spool_state(spool).forms : forms);
 }
 
 void spool_end_input(struct spool *spool)

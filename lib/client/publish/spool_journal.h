@@ -64,6 +64,8 @@ struct spool_journal_ops {
 	void (*complete)(void *self); /* notes in `forms` that `append` has got a whole input; may be repeated */
 	void (*put_filters)(void *self,
 		struct bytes filters); /* borrowed; for the next put_offsets. NULL: they are not stored */
+	/* Only for a collector: the next appends have this form. Their input starts at the offset `start`. */
+	void (*begin_input)(void *self, enum record_form form, uint64_t start);
 };
 
 #endif

@@ -60,6 +60,13 @@ static void append(void *self, struct spool_batch batch)
 	journal_append(files->journal, batch.records, batch.count, wall, &batch.stamp);
 }
 
+static void begin_input(void *self, enum record_form form, uint64_t start)
+{
+	struct journal_spool *files = self;
+
+	files->input = (struct form_span){form, .start = start, .end = UINT64_MAX};
+}
+
 static void complete(void *self)
 {
 	struct journal_spool *files = self;
@@ -202,7 +209,7 @@ static struct spool_journal_end close_files(void *self)
 
 const struct spool_journal_ops journal_spool_ops = {state, free_bytes, append, next_synced, start_read, next_read, next_damage,
 	offset_at, measure, put_offsets, offsets_reserved, trim, scan, enqueued, import_part, next_command, close_files,
-	complete, put_filters};
+	complete, put_filters, begin_input};
 
 /* ---- losses ---- */
 

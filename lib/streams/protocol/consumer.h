@@ -96,6 +96,7 @@ struct consumer_options {
 	bool peeks;                        /* acknowledgements have no effect. Not with a group */
 	bool spares_spool;                 /* as `peeks`, but only at a producer whose `about` has is_spool */
 	bool wants_about;                  /* CONSUMER_SUBSCRIBED and CONSUMER_BATCH carry `about` */
+	bool wants_input_ends;             /* CONSUMER_INPUT_ENDED; needs wants_about */
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */

@@ -695,11 +695,20 @@ static enum error take_repeated(struct source *source, msec now, const struct st
 	return take_placed(source, now, message, out);
 }
 
+static void take_about(struct source *source, const struct stream_about *about)
+{
+	bool has_input_ended = about->forms.done != source->about.forms.done;
+
+	source->about = *about;
+	if (has_input_ended && source->consumer->options.wants_input_ends)
+		source_put_fact(source, CONSUMER_INPUT_ENDED);
+}
+
 /* Returns false unless the message only describes the stream or the group, which it may do in any state. */
 static bool take_description(struct source *source, const struct stream_message *message)
 {
 	if (message->kind == STREAM_ABOUT && source->consumer->options.wants_about)
-		source->about = message->about;
+		take_about(source, &message->about);
 	else if (message->kind == STREAM_FIELDS && source->consumer->options.wants_about)
 		field_survey_merge(&source->consumer->survey, message->survey);
 	else if (message->kind == STREAM_POLICY && source->consumer->options.room > 0)

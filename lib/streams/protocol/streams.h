@@ -165,6 +165,7 @@ enum streams_fact_kind {
 	CONSUMER_OVERSIZED,
 	CONSUMER_DAMAGED,          /* consumer, peer, link, sequence, count: see DAMAGED */
 	CONSUMER_IGNORED,          /* consumer, peer: it is no replica of the replicated stream that is being read */
+	CONSUMER_INPUT_ENDED,      /* consumer, peer, link, about: with wants_input_ends, `about.forms.done` has changed */
 	CONSUMER_ENDED,            /* consumer, peer, link, verified, count, missed: the owner answers with consumer_acknowledge */
 	/*
 	 * consumer, peer, link, reason, retry_failed: no end was seen. The consumer tries again by itself, except after

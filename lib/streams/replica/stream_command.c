@@ -38,6 +38,7 @@ static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_DECLARE] = ID | VERSION,
 	[STREAM_APPEND_NUMBERED] = EXPECTED | MARK | BATCH,
 	[STREAM_SET_MARK] = MARK,
+	[STREAM_RESTORE_FORMS] = ID | BYTES,
 };
 
 static size_t item_count(unsigned set)
@@ -145,6 +146,8 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 	(void)state;
 	if (stream_command_decode(encoded, &command) != OK)
 		return 0;
+	if (command.kind == STREAM_RESTORE_FORMS)
+		return SKILL_V0_9;
 	if (command.kind == STREAM_RESTORE_ITEMS)
 		return stream_state_items_needs(command.bytes);
 	if (command.is_verified || command.kind == STREAM_APPEND_NUMBERED || command.kind == STREAM_SET_MARK)

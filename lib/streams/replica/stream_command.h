@@ -59,10 +59,11 @@ enum stream_command_kind {
 	 * The batch is as in APPEND, but must not be empty, and its `first` has no meaning.
 	 */
 	STREAM_APPEND_NUMBERED,
-	STREAM_SET_MARK /* mark: the number 0 deletes it */
+	STREAM_SET_MARK, /* mark: the number 0 deletes it */
+	STREAM_RESTORE_FORMS /* id. bytes: the form_span of the saved records, which it follows. Needs SKILL_V0_9 */
 };
 
-#define STREAM_COMMAND_LAST STREAM_SET_MARK
+#define STREAM_COMMAND_LAST STREAM_RESTORE_FORMS
 
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */
 struct stream_command {

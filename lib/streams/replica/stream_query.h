@@ -13,7 +13,10 @@ enum stream_query_kind {
 	STREAM_QUERY_INFO = 1,
 	STREAM_QUERY_GROUP, /* id. Answer: struct stream_checkpoint, or nothing */
 	STREAM_QUERY_NEXT_GROUP, /* the same for the first group with a greater id */
-	/* number: the index of an item. Answer: some items from there on, or nothing. Needs a snapshot read. */
+	/*
+	 * number: the index of an item. Answer: some items from there on, or nothing. Needs a snapshot read.
+	 * With the id STREAM_QUERY_WITH_FORMS, the first answer starts with the stream's form_span, if it has one.
+	 */
 	STREAM_QUERY_ITEMS,
 	/*
 	 * number: an age in msec. id: starts with a date that replaces it, or is zero; version 0.6 ignores that.
@@ -31,6 +34,7 @@ enum stream_query_kind {
 };
 
 #define STREAM_QUERY_AS_STORED ((struct id){{1}}) /* version 0.5 ignores it, and stores only plain batches */
+#define STREAM_QUERY_WITH_FORMS ((struct id){{1}}) /* version 0.8 ignores it */
 
 struct stream_query {
 	enum stream_query_kind kind;

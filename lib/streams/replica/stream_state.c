@@ -169,8 +169,13 @@ static enum error read_items(const struct state *state, void **view, struct byte
 		return ERROR_MALFORMED;
 	if (!*view && query.number > 0)
 		return ERROR_STALE; /* the client has moved here from another replica */
-	if (!*view)
+	if (!*view) {
+		struct form_span forms = stream_state_forms(state);
+
+		if (id_equal(&query.id, &STREAM_QUERY_WITH_FORMS) && forms.form != RECORD_FORM_UNKNOWN)
+			record_form_put_span(answer, forms);
 		*view = stream_state_export(state->self);
+	}
 	if (!stream_state_items(*view, &query.number, ITEMS_ENOUGH, answer)) {
 		stream_state_thaw(*view);
 		*view = NULL;

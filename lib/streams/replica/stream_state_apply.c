@@ -235,6 +235,22 @@ static enum stream_result_kind restore_items(struct stream_state *state, struct 
 	return kind;
 }
 
+/* The span ends with the saved records, because no publisher of the new run has declared it. */
+static enum stream_result_kind restore_forms(struct stream_state *state, struct bytes encoded)
+{
+	struct cbor in;
+
+	cbor_init(&in, encoded);
+	struct form_span forms = record_form_get_span(&in);
+
+	if (cbor_end(&in) != OK || forms.form == RECORD_FORM_UNKNOWN)
+		return STREAM_INVALID;
+	forms.end = u64_min(forms.end, state->summary.extents.next);
+	state->forms = forms;
+	state->declarer = (struct id){{0}};
+	return STREAM_APPLIED;
+}
+
 static enum stream_result_kind continue_restore(struct stream_state *state, const struct stream_command *command,
 	struct stream_result *result)
 {
@@ -246,6 +262,8 @@ static enum stream_result_kind continue_restore(struct stream_state *state, cons
 		return is_unverified(command) ? STREAM_INVALID : restore_page(summary, command->bytes, result);
 	if (command->kind == STREAM_RESTORE_ITEMS)
 		return restore_items(state, command->bytes);
+	if (command->kind == STREAM_RESTORE_FORMS)
+		return restore_forms(state, command->bytes);
 	if (command->offset != summary->extents.next)
 		return STREAM_OUT_OF_ORDER;
 	summary->backup = (struct id){{0}};
@@ -284,6 +302,7 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 		return begin_restore(state, command);
 	case STREAM_RESTORE_PAGE:
 	case STREAM_RESTORE_ITEMS:
+	case STREAM_RESTORE_FORMS:
 	case STREAM_RESTORE_END:
 		break;
 	}

@@ -128,6 +128,33 @@ static void an_interrupted_restore_keeps_the_stream_closed_and_resumes(void **un
 	finish(&bench);
 }
 
+static void a_restored_stream_has_the_saved_form_up_to_its_end(void **unused)
+{
+	struct stream_backup bench = {.source = started(1, STREAM_KEEP_ALL),
+		.section = {.writer = &bench.writer, .store = {.shape.kind = BACKUP_STREAM, .name = "s"}},
+		.save.section = &bench.section};
+	struct state target = started(2, STREAM_KEEP_ALL), loaded;
+
+	(void)unused;
+	backup_writer_init_for_streams(&bench.writer);
+	apply(&bench.source, append_of(2, 0, 3));
+	apply(&bench.source, (struct stream_command){STREAM_DECLARE, id_of(1), .version = RECORD_FORM_RAW});
+	apply(&bench.source, append_of(1, 0, 6));
+	apply(&bench.source, (struct stream_command){STREAM_DECLARE, id_of(1), .version = RECORD_FORM_END});
+	while (bench.save.phase != STREAM_SAVE_DONE)
+		answer_next(&bench);
+	backup_write_end(&bench.writer);
+	assert_int_equal(backup_open(buffer_bytes(&bench.writer.output), NULL, &bench.file), OK);
+	assert_int_equal(backup_stream_read(&bench.file.store[0], &bench.saved, &loaded), OK);
+	assert_int_equal(stream_state_forms(&loaded).form, RECORD_FORM_UNKNOWN); /* 0.8 could not restore such an item */
+	assert_int_equal(restore(&target, &bench.saved, id_of(7), 9), STREAM_RESTORE_DONE);
+	assert_true(record_form_equal(stream_state_forms(&target),
+		(struct form_span){RECORD_FORM_RAW, .first = 3, .end = 9, .start = 3, .done = 9}));
+	loaded.ops->free(loaded.self);
+	target.ops->free(target.self);
+	finish(&bench);
+}
+
 static void the_forecast_counts_the_bytes_that_the_target_stores(void **unused)
 {
 	const uint8_t record[1003] = {0x59, 0x03, 0xe8};
@@ -152,6 +179,7 @@ static void the_forecast_counts_the_bytes_that_the_target_stores(void **unused)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_backup_has_consecutive_records_of_one_run),
+		cmocka_unit_test(a_restored_stream_has_the_saved_form_up_to_its_end),
 		cmocka_unit_test(the_forecast_counts_the_bytes_that_the_target_stores),
 		cmocka_unit_test(an_interrupted_restore_keeps_the_stream_closed_and_resumes)};
 

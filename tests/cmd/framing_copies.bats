@@ -20,7 +20,7 @@ is_exact() { mosaik-consume --from begin --to end -W "$(scaled 20)" "$1" >copy 2
 	mosaik-backup restore file s --into restored -w "$(scaled 60)"
 	is_exact restored
 	echo line | publish restored
-	[ "$(mosaik-consume --last 1 --to end restored | wc -c)" = 5 ]
+	[ "$(mosaik-consume --last 1 restored | wc -c)" = 5 ]
 }
 
 @test "a collector passes on a raw input of a producer, also after its own restart" {
@@ -57,7 +57,7 @@ is_exact() { mosaik-consume --from begin --to end -W "$(scaled 20)" "$1" >copy 2
 	for framing in raw null; do
 		printf 'a\nb\0' >"$framing.in"
 		mosaik-produce --data "$framing.data" --enqueue -F "$framing" "$framing" <"$framing.in"
-		ready mosaik-produce --data "$framing.data" --follow --retry 0 --undelivered "$framing.dead" "$framing" </dev/null
+		ready mosaik-produce --data "$framing.data" --follow --retry 1 --undelivered "$framing.dead" "$framing" </dev/null
 		background mosaik-consume --as workers "$framing" -- false 2>/dev/null
 		eventually cmp "$framing.in" "$framing.dead"
 	done

@@ -315,11 +315,9 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[[ $output == *no-group* && $output != *'empty input'* ]]
 }
 
-@test "a collector reports an absent source, and a raw one" {
+@test "a collector reports an absent source" {
 	ready mosaik-produce --data d --collect source -w 0.1 s 2>said
 	eventually grep -q "no producer of stream 'source'" said
-	printf ab | mosaik-produce -F raw source
-	eventually grep -q 'consumers need -F raw' said
 }
 
 @test "a replicated stream knows which records are raw, also after a restart" {

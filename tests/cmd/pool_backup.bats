@@ -60,32 +60,35 @@ create_varied() { # NUMBER
 	run ! mosaik pqueue add jobs 1 more
 }
 
-@test "a smaller pool gets fewer replicas and no tag, and an existing store keeps its settings" {
+@test "a store is refused if the pool lacks its tag or replicas, and an existing store keeps its settings" {
 	cp "$BATS_TEST_DIRNAME/../stores/backup-3.mosaik" all.mosaik
 	start h1
 	mosaik stream create -q orders --attempts 9
-	run -0 mosaik backup restore all.mosaik --all --create
-	[[ $output = *"map 'conf' was placed without its tag 'eu'"*"map 'conf' has fewer replicas"* ]]
-	[[ $output = *"run 'mosaik map edit conf --replicas 3 --on eu'"* ]]
+	run -69 mosaik backup restore all.mosaik --all --create
+	[[ $output = *"error[no-hosts]"*"error[not-restored]: map 'conf'"* ]]
 	[[ $output = *"stream 'orders' existed, so it keeps its own settings"*"'mosaik stream edit orders --keep 7d --attempts 2'"* ]]
 	[ "$(mosaik stream info orders -o attempts)" = 9 ]
+	run -69 mosaik map info conf
+	mosaik map create -q conf
+	run -0 mosaik backup restore all.mosaik conf --create
+	[[ $output = *"map 'conf' existed, so it keeps its own settings"* ]]
 	[ "$(mosaik map get conf motd)" = hello ]
-	[ "$(mosaik pqueue info jobs -o entries,capacity,founding_capacity | xargs)" = '3 2 5' ]
 
-	mosaik pqueue edit jobs --capacity 4
+	mosaik pqueue create -q jobs --capacity 4
 	mosaik backup restore all.mosaik jobs
-	[ "$(mosaik pqueue info jobs -o capacity)" = 4 ]
+	[ "$(mosaik pqueue info jobs -o entries,capacity | xargs)" = '3 4' ]
 }
 
 @test "in the pool of an old version, a new store has its saved quota and capacity" {
 	use_sample_network stored
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/release-7.tar.gz" --no-same-owner
 	cp "$BATS_TEST_DIRNAME/../stores/backup-3.mosaik" file
-	start h1
-	mosaik backup restore file conf --into copy --create
+	for host in h1 h2 h3; do start "$host" --tag eu; done
+	eventually has_voter_set 3 mosaik group status --pool
+	mosaik backup restore file conf --into copy --create -w "$(scaled 60)"
 	[ "$(mosaik map info copy -o entries,quota | xargs)" = '1 1048576' ]
 	mosaik backup restore file jobs --into copy --create
-	[ "$(mosaik pqueue info copy -o entries,capacity | xargs)" = '3 2' ]
+	[ "$(mosaik pqueue info copy -o entries,capacity,founding_capacity | xargs)" = '3 2 5' ]
 }
 
 @test "restore --create replaces a destroyed store that a crashed host still lists" {

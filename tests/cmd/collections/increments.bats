@@ -28,3 +28,16 @@ version_after() { "$@" --print-version | tail -n 1; }
 	mosaik-map ls m --revisions | cmp - listed
 	[ "$(mosaik-map ttl m expiring)" != none ]
 }
+
+@test "an increment that would round a JSON integer is refused, also in a stored log" {
+	tar -xzf "$BATS_TEST_DIRNAME/../../stores/exact-1.tar.gz" --no-same-owner
+	use_sample_network stored
+	replicas map m a -- -T str:json --data map
+	gateway g
+	run -65 mosaik-map incr m large
+	run -65 mosaik-map incr m small --by 10000000000000000001
+	post 400 map/m/incr '{"key":"large"}' '*"error":"value"*'
+	post 400 map/m/incr '{"key":"small","by":10000000000000000001}' '*"error":"value"*'
+	post 200 map/m/incr '{"key":"small","by":9007199254740993}'
+	[ "$(mosaik-map get m large small | xargs)" = '10000000000000000001 9007199254740995' ]
+}

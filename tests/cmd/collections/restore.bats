@@ -37,7 +37,7 @@ agree() {
 	background mosaik-map watch conf later --initial >watched.key
 	eventually grep -q later watched
 	eventually test -s watched.key
-	run -0 mosaik-backup restore - --all <all
+	run -0 mosaik-backup restore - --all --force <all
 	[ -z "$output" ]
 	[ "$(mosaik-map ls conf | xargs)" = "brief 2 kept 1" ]
 	mosaik-map dump conf | jq -se 'any(.key == "brief" and has("mosaik"))'

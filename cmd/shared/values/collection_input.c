@@ -75,7 +75,7 @@ struct collection_input {
 	char first[VALUES_SHOWN_SIZE]; /* the first key, or the first value of a vec */
 	bool has_summary;
 	bool keeps_first; /* of two rows with one key */
-	bool may_be_listed; /* see entry_line_may_be_listed; for an array */
+	bool may_be_listed; /* see entry_line_may_be_listed; only FORM_LIST can rule it out */
 	uint64_t repeats; /* of keys */
 	struct number_table keys; /* checksums; see count_key */
 	bool is_told[DOUBTS];
@@ -320,7 +320,7 @@ static bool is_list(const struct collection_input *input, struct bytes start)
 	return count > 0 && (status == TEXT_END || status == TEXT_WAIT);
 }
 
-/* All of the input is one array, or its lines are keys or values that look like one. */
+/* All of the input is JSON, or its lines are keys or values that begin like it. */
 static enum feed_status decide_list(struct collection_input *input)
 {
 	struct bytes start;
@@ -328,7 +328,7 @@ static enum feed_status decide_list(struct collection_input *input)
 
 	if (status != FEED_RECORD)
 		return status;
-	input->form = is_list(input, start) ? FORM_JSON : FORM_COLUMNS;
+	input->form = text_starts_with(text_trim(start, TEXT_SPACE), "{") || is_list(input, start) ? FORM_JSON : FORM_COLUMNS;
 	input->may_be_listed = entry_line_may_be_listed(input->kind, start);
 	if (input->form != FORM_JSON && is_text(input, first_part(input)))
 		tell(input, DOUBT_JSON, "is read as text, because the input is not one JSON array of strings or entries");
@@ -402,6 +402,8 @@ static enum form choose(const struct collection_input *input, struct bytes line,
 		return is_begun && !(is_json && is_whole) ? FORM_LIST : FORM_COLUMNS;
 	if (input->has_keys || (!text_has(first, ':') && text_ends_with(first, "}")))
 		return FORM_COLUMNS;
+	if (input->kind == COLLECTION_SET && is_begun && !is_whole)
+		return FORM_LIST;
 	/* A value of type json may be an object too, but then it lacks the member of an entry. */
 	return is_json && is_whole && values_read_entry(&input->shape, json, part, problem) != OK ? FORM_COLUMNS : FORM_JSON;
 }
@@ -454,7 +456,7 @@ static enum error read_columns(const struct collection_input *input, struct byte
 		return OK;
 	if (is_alone(input))
 		return error;
-	if (field_has_quoted_text(&input->shape, row))
+	if (text_has(row, '\n') || field_has_quoted_text(&input->shape, row))
 		snprintf(problem, VALUES_PROBLEM_SIZE, "it has a text in quotes (" USE_FORMAT ")");
 	else if (text_trim(row, " \t").size == 0 && text_has(row, ' '))
 		snprintf(problem, VALUES_PROBLEM_SIZE, "it has only whitespace (remove it, or use --format ls to load it)");
@@ -474,7 +476,7 @@ static enum feed_status check_first_json(struct collection_input *input, struct 
 {
 	if (input->shape.type[first_part(input)] == TYPE_JSON && !text_in_has_json_lines(text_feed_text(input->text)))
 		return FEED_RECORD;
-	if (!input->may_be_listed || !entry_line_may_be_listed(input->kind, record))
+	if (!input->may_be_listed)
 		return FEED_RECORD;
 	if (!entry_line_is_dumped(input->kind, record) || (text_has(record, '\n') && input->kind == COLLECTION_SET))
 		return refuse_two_ways(input,

@@ -146,6 +146,8 @@ same() {
 	[[ $output == *'two ways'*"jq -r '.[]'"* ]]
 	mosaik-set add s - <<<$'[\n  "d",\n  "[e]"\n]'
 	jq -n '["f"]' | mosaik-set load s
+	jq -n '{key: "f"}' | mosaik-set load s
+	run -65 mosaik-set load s <<<$'\t{"key":"x","mosaik":{}\n }'
 	printf '["g"]\n[h]\n' | mosaik-set add s -
 	[ "$(mosaik-set ls s)" = $'["g"]\n[e]\n[h]\na\nb c\nd\nf' ]
 	printf '["i",\n"j",]\n' | mosaik-set add s - 2>said

@@ -271,7 +271,7 @@ warns() {
 		loads "$header"'\na\t"Hi"\nb\t"5"" nail"\r\n' $'a\tHi\nb\t5" nail' --header
 	done
 	loads 'Name\tText\r\na\t"Hi"\r\n' $'a\t"Hi"' --header --format ls
-	for rows in 'a\t"Hi"\n' 'a\t1\nb\t2\r\nc\t"Hi"\r\n' 'a\t"x\nb\ty"\n'; do
+	for rows in 'a\t"Hi"\n' 'a\t1\nb\t2\r\nc\t"Hi"\r\n' 'a\t"x\nb\ty"\n' '"a"b\t"\nc"d\t\n'; do
 		refuses "$rows" 'it has a text in quotes (use --format ls' -q
 	done
 	loads 'a\t"Hi"\n' $'a\tHi' --format csv --separator tab

@@ -16,6 +16,7 @@
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/values/values_state.h"
 #include "cmd/shared/verbs/verbs.h"
+#include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/base/rng.h"
 #include "core/base/text.h"
@@ -184,6 +185,7 @@ static bool loads(struct rng *rng, const struct collection_input_options *option
 	struct buffer filed = {0}, piped = {0};
 	int errors = dup(STDERR_FILENO), null = open("/dev/null", O_WRONLY);
 
+	ASSERT(errors >= 0 && null >= 0);
 	dup2(null, STDERR_FILENO);
 	enum feed_status from_file = load(options, text, 0, &filed),
 			 from_pipe = load(options, text, 1 + rng_below(rng, 32), &piped);

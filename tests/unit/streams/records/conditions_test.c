@@ -79,8 +79,8 @@ static void a_condition_splits_at_its_first_operator(void **state)
 		{"a!=\"\"", "a", "", CRITERION_NOT_EQUAL}, {"a<=1", "a", "1", CRITERION_AT_MOST},
 		{"a>=1", "a", "1", CRITERION_AT_LEAST}, {"a<\"b>c\"", "a", "b>c", CRITERION_LESS},
 		{"a b>\"~\"", "a b", "~", CRITERION_GREATER}, {"a.b~*<", "a.b", "*<", CRITERION_WILDCARD},
-		{"a=\"\\u00e9\\\\\\\"\"", "a", "é\\\"", CRITERION_FIELD},
-		{"\".a=\"!=b\\n", ".a=", "b\\n", CRITERION_NOT_EQUAL}, {"a~\"[[:a:]]\"", "a", "[[:a:]]", CRITERION_WILDCARD}};
+		{"a=\"\\u0041\\\\\\\"\"", "a", "A\\\"", CRITERION_FIELD}, {"\".a=\"!=b\\n", ".a=", "b\\n", CRITERION_NOT_EQUAL},
+		{"a~\"[[:a:]]\"", "a", "[[:a:]]", CRITERION_WILDCARD}};
 	char large[WILDCARD_SIZE_MAX + 3] = "a~";
 	struct criterion parsed;
 

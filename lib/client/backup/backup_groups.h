@@ -1,8 +1,9 @@
 /*
  * backup_groups.h - the consumer groups in the backup of a replicated stream.
  *
- * A backup reads the groups before the records, and a work queue (`deletes_finished`) may delete records in between. A restored
- * group counts those as finished, unless it was saved with lost records. So the save starts again if a further group has lost any.
+ * A backup reads the groups before the records, and a work queue (`deletes_finished`) may delete records in between.
+ * A restored group counts those as finished, unless it was saved with lost records. The save therefore starts again if a
+ * further group has lost any.
  */
 #ifndef BACKUP_BACKUP_GROUPS_H
 #define BACKUP_BACKUP_GROUPS_H

@@ -57,8 +57,8 @@ struct group_checkpoint {
 	uint64_t cursor;
 	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */
 	/*
-	 * The group had finished the records before this offset, and is being rewound. Only the commit of this checkpoint makes a
-	 * work queue retain them, so those that it lacks are not lost. The next checkpoint has 0 again.
+	 * The group had finished the records before this offset, and is being rewound. Only the commit of this checkpoint
+	 * makes a work queue retain them, so those that it lacks are not lost. The next checkpoint has 0 again.
 	 */
 	uint64_t rewound_from;
 	uint64_t missed, lost;

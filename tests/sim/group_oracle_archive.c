@@ -174,7 +174,8 @@ void oracle_check_heirs(struct oracle *oracle, size_t place)
 	for (size_t i = 1; i < count && !profile[0].frozen; i++) {
 		const struct history *rival = find(oracle, &profile[i].lineage);
 
-		if (rival && rival->parent == &oracle->history[member->shadow.history] && !profile[i].frozen && !profile[i].ending)
+		if (rival && rival->parent == &oracle->history[member->shadow.history] && !profile[i].frozen &&
+			!profile[i].ending)
 			world_fail(oracle->world, "I29: member %zu serves a history that `recover` has left behind", place);
 	}
 }

@@ -35,7 +35,7 @@ struct pool_candidate {
 
 struct pool_census {
 	uint64_t daemons[POOL_OBSTACLES]; /* how many have each obstacle */
-	/* Their host names, as "a, b". A list that is too long ends with "...". Empty for OBSTACLE_NONE, and from version 0.8. */
+	/* Their host names, as "a, b"; a cut list ends with "...". Empty for OBSTACLE_NONE, and from version 0.8. */
 	char names[POOL_OBSTACLES][POOL_CENSUS_NAMES_SIZE];
 	uint8_t replicas; /* that the store needs */
 };

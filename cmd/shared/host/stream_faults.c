@@ -93,14 +93,6 @@ static void report_stranded(struct stream_faults *faults, msec now, bool is_stra
 	}
 }
 
-/* The members' versions are unknown for a moment after a start, so the fault is not logged. */
-static void report_upgrade(const struct stream_faults *faults, bool is_awaited)
-{
-	if (is_awaited != faults->status.awaits_upgrade)
-		participant_faults_set(faults->participant, "keep",
-			is_awaited ? "cannot start with --keep unfinished until 'mosaik node end-upgrade'" : NULL);
-}
-
 static void raise_full(const struct stream_faults *faults)
 {
 	const struct store_info info = group_settings_info(faults->participant->group);
@@ -183,7 +175,6 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 
 	report_damage(faults, &status);
 	report_blocked_copy(faults, status.blocked_at);
-	report_upgrade(faults, status.awaits_upgrade);
 	report_stranded(faults, now, status.is_stranded);
 	if (is_current || status.intake != STREAM_IS_RESTORING)
 		report_intake(faults, status.intake);

@@ -675,6 +675,5 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.ignored_step = replica->ignored_step,
 		.is_stranded = !group_role(replica->options.group).has_entries && stream_replica_disk(replica).written > 0 &&
 			!stream_voters_have_source(replica),
-		.awaits_upgrade = stream_voters_await_upgrade(replica) && !replica->gate.is_cut_off,
 		.slows_publishers = replica->pace_at != MSEC_NEVER};
 }

@@ -93,7 +93,6 @@ struct stream_replica_status {
 	size_t backlog; /* bytes */
 	msec ignored_step; /* of the clock, which would have made this replica delete records as the leader; 0: none */
 	bool is_stranded; /* its first copy is incomplete, and no replica with a complete one answers */
-	bool awaits_upgrade; /* the stream cannot start with the configured retention until the upgrade has ended */
 	bool slows_publishers; /* so that another replica can catch up */
 };
 

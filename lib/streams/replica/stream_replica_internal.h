@@ -206,7 +206,6 @@ msec stream_tail_deadline(const struct stream_replica *replica);
 void stream_voters_on_status(struct stream_replica *replica, msec now, const struct id *from,
 	const struct stream_peer_status *status);
 void stream_voters_inform(struct stream_replica *replica, const struct id *peer); /* sends our status in the next turn */
-bool stream_voters_await_upgrade(const struct stream_replica *replica); /* to start the stream with its retention */
 bool stream_voters_have_source(const struct stream_replica *replica); /* a live peer has records, and is not copying */
 void stream_voters_on_verify(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message);
 bool stream_voters_is_verified(const struct stream_replica *replica, const struct id *id);

@@ -161,14 +161,6 @@ static struct stream_retention announced_retention(const struct stream_replica *
 	return stream_replica_summary(replica)->runs == 0 ? own : stream_retention_limits(own);
 }
 
-/* A peer could not read the status, and the stream must not start with another retention meanwhile. */
-bool stream_voters_await_upgrade(const struct stream_replica *replica)
-{
-	uint64_t needs = stream_retention_needs(announced_retention(replica));
-
-	return needs != 0 && (needs & ~group_capabilities(replica->options.group)) != 0;
-}
-
 static struct stream_retention own_hold(const struct stream_replica *replica)
 {
 	return replica->held.bytes > 0 ? replica->held : STREAM_KEEP_LEAST;
@@ -197,16 +189,15 @@ static void announce(struct stream_replica *replica)
 	bool is_due = replica->now >= replica->announce_at || status.is_full != replica->announced.is_full ||
 		status.is_copying != replica->announced.is_copying || status.first != replica->announced.first ||
 		!stream_retention_equal(status.retention, replica->announced.retention);
-	bool is_withheld = stream_voters_await_upgrade(replica);
 	struct member member;
 
 	for (size_t cursor = 0; group_annex_next_peer(replica->options.group, &cursor, &member);) {
 		struct replica_peer *peer = peer_of(replica, &member.peer);
 
-		if (!is_withheld && (is_due || peer->informed != member.incarnation))
+		if (is_due || peer->informed != member.incarnation)
 			stream_replica_send(replica, &member.peer,
 				&(struct stream_peer_message){STREAM_PEER_STATUS, .status = status});
-		peer->informed = is_withheld ? 0 : member.incarnation;
+		peer->informed = member.incarnation;
 		peer->is_connected = true;
 	}
 	forget_disconnected(replica);

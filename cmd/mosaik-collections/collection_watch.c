@@ -296,7 +296,8 @@ static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 	if (watcher->is_single && !watcher->invocation->settings->initial && remote_follow_is_unverified(watcher->remote)) {
 		report("gap", (const char *const[]){"to start with the current value, use --initial in place of --from", NULL},
 			"--from %s: %s '%s' has not reached this version, or no longer has the changes since then",
-			watcher->invocation->settings->from, collection_kind_name(watcher->shape.kind), watcher->invocation->store);
+			watcher->invocation->settings->from, collection_kind_name(watcher->shape.kind),
+			watcher->invocation->store);
 		return EXIT_DATA;
 	}
 	if (!watcher->is_single) {

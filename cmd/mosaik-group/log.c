@@ -28,7 +28,8 @@ struct log_reading {
 
 static int report_past_end(const struct log_reading *reading, uint64_t last)
 {
-	report("gap", NULL, "--from %" PRIu64 " is past the end of the log, whose next index is %" PRIu64, reading->next, last + 1);
+	report("gap", NULL, "--from %" PRIu64 " is past the end of the log, whose next index is %" PRIu64, reading->next,
+		last + 1);
 	return EXIT_DATA;
 }
 

@@ -99,7 +99,8 @@ static void take_batch(struct collector *collector, struct collector_link *link,
 		.credit = blob_size(fact->message),
 		.received = link->received += fact->count};
 
-	batch.form = form_relay_add(&collector->relay, &fact->peer, fact->about.forms, fact->sequence, fact->sequence + fact->count);
+	batch.form = form_relay_add(&collector->relay, &fact->peer, fact->about.forms, fact->sequence,
+		fact->sequence + fact->count);
 	collector->arrived_records += fact->count;
 	memcpy(batch.records->data + batch.records->end, fact->records.data, fact->records.size);
 	batch.records->end += fact->records.size;

@@ -13,7 +13,7 @@
 #define STREAMS_LINE BACKUP_MAGIC "2\n"
 #define HEADER_FIELDS 8
 #define SETTINGS_PREFIX "\x68settings" /* CBOR: a text. No item of a collection or a stream begins with one */
-#define FORMS_PREFIX "\x67" "framing"
+#define FORMS_PREFIX "\147framing" /* CBOR: a text */
 #define MARK_END 0x40         /* CBOR: the empty byte string */
 #define MARK_ABANDONED 0xf6   /* CBOR: null */
 
@@ -115,7 +115,8 @@ static bool read_settings(struct backup_store *section)
 	if (!sequence_next(&rest, &item) || !text_skip(&item, SETTINGS_PREFIX))
 		return true;
 	return store_settings_decode(item, &section->settings) == OK &&
-		store_settings_invalid(&section->settings, backup_kind_name(section->shape.kind)) == 0 && read_forms(rest, section);
+		store_settings_invalid(&section->settings, backup_kind_name(section->shape.kind)) == 0 &&
+		read_forms(rest, section);
 }
 
 static bool read_sections(struct bytes rest, struct backup_pager *pager, struct backup *backup)

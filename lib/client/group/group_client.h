@@ -293,8 +293,8 @@ void group_client_unfollow(struct group_client *client, msec now);
 /* Directly after group_client_follow: an earlier client has delivered so many events of the first position, in this history. */
 void group_client_resume_follow(struct group_client *client, const struct id *history, uint64_t delivered);
 /*
- * Directly after group_client_follow, if a user gave the position. If it is past the end, or its events are gone, an EVENT_RESET
- * arrives while follow.start is START_UNVERIFIED. Any later reset concerns a follow that has begun.
+ * Directly after group_client_follow, if a user gave the position. If it is past the end, or its events are gone, an
+ * EVENT_RESET arrives while follow.start is START_UNVERIFIED. Any later reset concerns a follow that has begun.
  */
 void group_client_verify_follow(struct group_client *client);
 /* Whether this result means that the write would exceed a quota or a memory budget. Every member would refuse it. */

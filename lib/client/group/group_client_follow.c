@@ -16,8 +16,8 @@ void group_client_send_follow(struct group_client *client)
 			.bytes = buffer_bytes(&client->follow.filter)});
 	/* A member that lacks the first event sends its reset before it answers a later request. */
 	if (client->follow.start == START_UNVERIFIED)
-		client->follow.check_ticket =
-			group_client_ask(client, client->link, (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_LOCAL});
+		client->follow.check_ticket = group_client_ask(client, client->link,
+			(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_LOCAL});
 }
 
 /* After a restart in memory or a restore, positions are reused. New events must not be mistaken for duplicates. */
@@ -71,7 +71,8 @@ bool group_client_on_history(struct group_client *client, msec now, struct clien
 			client->follow.start = START_TRUSTED;
 		return false;
 	}
-	if (client->follow.state == FOLLOW_AWAITING_LEADER || (client->follow.state == FOLLOW_CHECKING_END && fact->reason != OK)) {
+	if (client->follow.state == FOLLOW_AWAITING_LEADER ||
+		(client->follow.state == FOLLOW_CHECKING_END && fact->reason != OK)) {
 		if (fact->reason == OK || !group_client_move(client, now))
 			group_client_start_follow(client);
 		return false;

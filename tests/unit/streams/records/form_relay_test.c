@@ -29,7 +29,8 @@ static void a_gap_a_repetition_or_another_sender_leaves_fragments(void **unused)
 
 		(void)form_relay_add(&relay, &one, file, 10, 15);
 		if (first == 15)
-			assert_int_equal(form_relay_add(&relay, &other, (struct form_span){0}, 0, 15).form, RECORD_FORM_UNKNOWN);
+			assert_int_equal(form_relay_add(&relay, &other, (struct form_span){0}, 0, 15).form,
+				RECORD_FORM_UNKNOWN);
 		assert_int_equal(form_relay_add(&relay, &one, file, first, 20).start, 0);
 		assert_false(form_relay_is_complete(&relay, &one, file));
 	}

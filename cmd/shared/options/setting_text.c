@@ -88,8 +88,7 @@ static bool parse_tag(struct store_settings *settings, enum setting setting, con
 		return false;
 	}
 	if (id_from_text(text, &id) != OK) {
-		snprintf(problem, SETTING_PROBLEM_SIZE,
-			"--%s: the tag has %zu hex digits: probably a mistyped id (an id has 64, a hex name fewer than 32)",
+		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: the tag has %zu hex digits, so it is a damaged id; an id has 64",
 			row->name, strlen(text));
 		return false;
 	}

@@ -69,8 +69,10 @@ enum sim_fetch pool_sim_fetch(struct sim_pool_host *host, size_t n, struct pool_
 		u64_min(fetched->memory + FETCHED_PER_TURN, whole.memory)};
 
 	if (!pool_sim_has_room(host, n, next)) {
+		bool is_empty = pool_size_fits(*fetched, (struct pool_size){0});
+
 		pool_sim_trace(host, "is full", n);
-		pool_sim_require(host->sim, !votes_elsewhere(host, n) || !pool_sim_has_room(host, n, *fetched),
+		pool_sim_require(host->sim, is_empty || !votes_elsewhere(host, n) || !pool_sim_has_room(host, n, *fetched),
 			"a new copy has taken the room that its host's other stores need");
 		return FETCH_LACKS_ROOM;
 	}

@@ -102,6 +102,7 @@ struct pool_run {
 	struct sim_pool_disk snapshot[POOL_SIM_HOSTS];
 	msec down_until[POOL_SIM_HOSTS]; /* 0: it may start at any time */
 	msec restore_at[POOL_SIM_HOSTS]; /* 0: at no particular time */
+	msec heir_fails_at[POOL_SIM_HOSTS]; /* likewise */
 	size_t entries[POOL_SIM_HOSTS]; /* of the registry, when such a snapshot was taken */
 	struct id ended; /* the last key that was wiped, or whose host seemed dead */
 	uint64_t *count;
@@ -360,6 +361,7 @@ static void recover_cut_off(struct pool_run *run, struct sim_pool_host *host)
 	POOL_SIM_EACH_HOST (each, sim)
 		each->side = each != host && each->disk.directory[n].last;
 	pool_sim_trace(host, "has the registry, and the old hosts are cut off from", n);
+	run->heir_fails_at[host - sim->host] = sim->now + 3000 + (msec)draw(run, 2000);
 }
 
 static void heal(const struct pool_run *run)
@@ -368,6 +370,17 @@ static void heal(const struct pool_run *run)
 
 	pool_sim_trace(run->sim->host, kept == 0 ? "heals" : "heals with the other registry", POOL_SIM_STORES);
 	pool_sim_heal(run->sim, kept);
+}
+
+/* The old hosts return while the recovered one is down, so only the registry can stop them. */
+static void fail_heir(struct pool_run *run, struct sim_pool_host *host)
+{
+	size_t at = (size_t)(host - run->sim->host);
+
+	run->heir_fails_at[at] = 0;
+	run->down_until[at] = run->sim->now + 5000;
+	pool_sim_crash(host);
+	heal(run);
 }
 
 static void disturb_registry(struct pool_run *run)
@@ -395,6 +408,8 @@ static void inject_fault(struct pool_run *run)
 
 	if (run->restore_at[at] != 0 && run->sim->now >= run->restore_at[at])
 		end_outdating(run, host);
+	else if (run->heir_fails_at[at] != 0 && run->sim->now >= run->heir_fails_at[at])
+		fail_heir(run, host);
 	else if (run->down_until[at] != 0 && run->sim->now >= run->down_until[at])
 		bring_back(run, host);
 	else if (strikes(run, WITH_OLD_DISKS, 4) && run->restore_at[at] == 0)

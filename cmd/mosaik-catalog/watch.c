@@ -258,7 +258,7 @@ int watch_run(const struct catalog_settings *settings, int count, char **operand
 		.guest = {.common = settings->common, .retries = true, .traffic = TRAFFIC_REPEATED, .is_silent = true}};
 	int status;
 
-	hook_check(argv, settings->retries, settings->settle);
+	hook_check(settings->settle);
 	listing_check(&settings->common, columns);
 	catalog_client_open(&watch.guest);
 	if (argv)

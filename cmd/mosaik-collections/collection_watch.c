@@ -378,9 +378,7 @@ static void check(const struct collection_invocation *invocation)
 		usage_error("unexpected operand '%s'", invocation->operand[has_keys ? 1 : 0]);
 	if (invocation->count > 0 && settings->prefix)
 		usage_error("KEY and --prefix cannot be combined");
-	if (invocation->command && settings->common.columns)
-		usage_error("-o cannot be combined with CMD, which always receives the whole change");
-	hook_check(invocation->command, settings->retries, settings->settle);
+	hook_check(settings->settle);
 	if (settings->prefix && !has_keys)
 		usage_error("--prefix: a %s has no keys", collection_kind_name(invocation->kind));
 }

@@ -50,12 +50,8 @@ static void clear_run(struct hook_run *hook_run)
 	*hook_run = (struct hook_run){.events = 0};
 }
 
-void hook_check(char *const *argv, uint64_t retries, msec settle)
+void hook_check(msec settle)
 {
-	if (!argv && retries != HOOK_RETRY_NEVER)
-		usage_error("--retry requires a CMD after '--'");
-	if (!argv && settle > 0)
-		usage_error("--settle requires a CMD after '--'");
 	if (settle == MSEC_NEVER)
 		usage_error("--settle cannot be inf: CMD would never run");
 }

@@ -27,8 +27,8 @@ struct hook_options {
 	msec settle;                    /* debounce interval; 0: one run for each event */
 };
 
-/* Exits the process if --retry or --settle is invalid, or is given without a CMD. argv: NULL if there is no CMD. */
-void hook_check(char *const *argv, uint64_t retries, msec settle);
+/* Exits the process if --settle is invalid. */
+void hook_check(msec settle);
 struct hook *hook_new(const struct hook_options *options);   /* options: copied; what they point to is borrowed */
 /* A running CMD gets SIGTERM and one second to exit. The loop must run once more. Accepts NULL. */
 void hook_free(struct hook *hook);

@@ -2,7 +2,7 @@
  * id.h - the 32-byte digests that name everything: networks, peers, tags, streams, groups, stores.
  *
  * From text: 64 hex digits are taken literally, anything else is hashed with BLAKE3. A text that looks like a
- * mistyped id (32 or more characters, all of them hex digits, but not 64) is refused, not hashed.
+ * mistyped id (60 to 68 characters, all of them hex digits, but not 64) is refused, not hashed.
  */
 #ifndef BASE_ID_H
 #define BASE_ID_H

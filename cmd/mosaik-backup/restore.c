@@ -16,7 +16,6 @@
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/shared/client/remote_settings.h"
 #include "cmd/shared/options/exit.h"
-#include "consensus/state/store_limits.h"
 #include "core/wire/advice.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "io/keys/key.h"
@@ -253,11 +252,7 @@ static void report_no_room(struct remote *remote, const char *kind, const char *
 		"%s '%s' would exceed its quota, or the memory budget or disk space of a replica, where both the old and "
 		"the saved content count; raise that limit",
 		kind, name);
-	if (remote_settings_query(remote, QUERY_LOCAL, &info) != OK)
-		return;
-	if (store_limits_replica_binds(&info))
-		inform("a replica is served with --quota; raise or remove that option, and restart the replica");
-	else if (info.settings.quota > 0)
+	if (remote_settings_query(remote, QUERY_LOCAL, &info) == OK && info.settings.quota > 0)
 		inform("to lift its quota, run %s", remote_settings_advise(remote, &lifted, advice));
 }
 

@@ -28,7 +28,7 @@ reports_full_disk() {
 
 @test "a full disk is a problem for a daemon that is only a lock server" {
 	small_disk 16m
-	ready mosaik-bootstrap --data d >/dev/null 2>daemon.err
+	ready mosaik-bootstrap -b "$(free_address)" --data d >/dev/null 2>daemon.err
 	reports_full_disk
 }
 

@@ -33,8 +33,3 @@ struct store_settings store_limits_halve_retention(const struct store_info *info
 	edit.keep.bytes = u64_max(half / unit, 1) * unit;
 	return edit;
 }
-
-bool store_limits_replica_binds(const struct store_info *info)
-{
-	return info->replica_quota > 0 && (info->settings.quota == 0 || info->replica_quota <= info->settings.quota);
-}

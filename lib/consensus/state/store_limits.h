@@ -14,7 +14,5 @@ struct store_settings store_limits_raise(const struct store_info *info, enum set
  * nothing if that half is less than `needed` bytes, because the deletion would not help.
  */
 struct store_settings store_limits_halve_retention(const struct store_info *info, uint64_t needed);
-/* Whether an edit of the quota would not help, because a served replica has its own, which is not higher. */
-bool store_limits_replica_binds(const struct store_info *info);
 
 #endif

@@ -106,33 +106,30 @@ void stream_clock_observe(struct stream_replica *replica, const struct annex_vie
 
 /* ---- ages ---- */
 
-/* EXPIRE would apply the stream's own retention. */
-static bool next_trim(const struct stream_replica *replica, struct stream_retention longer, struct stream_command *out)
+uint64_t stream_clock_first_kept(const struct stream_replica *replica, struct stream_retention retention)
 {
 	const struct stream_extents *extents = &stream_replica_summary(replica)->extents;
-	uint64_t end = stream_extents_retained(extents, (struct stream_retention){longer.bytes, MSEC_NEVER, false}, 0);
+	uint64_t first = stream_extents_retained(extents, (struct stream_retention){retention.bytes, MSEC_NEVER, false}, 0);
 
-	end = u64_max(end, first_within(replica, retention_clock_expiry(&replica->clock, longer.age)).first);
-	if (longer.deletes_finished)
-		end = u64_max(end, stream_state_floor(group_state(replica->options.group)));
-	*out = (struct stream_command){STREAM_TRIM, .offset = end};
-	return end > extents->first;
+	first = u64_max(first, first_within(replica, retention_clock_expiry(&replica->clock, retention.age)).first);
+	return retention.deletes_finished ? u64_max(first, stream_state_floor(group_state(replica->options.group))) : first;
 }
 
 /* EXPIRE deletes by dates alone. So the command lowers the dates of the expired extents to the limit, and changes no others. */
-bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, struct stream_retention held,
-	struct stream_command *out)
+bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, uint64_t held, struct stream_command *out)
 {
 	const struct stream_summary *summary = stream_replica_summary(replica);
 	const struct stream_extents *extents = &summary->extents;
 	struct age_limit limit = retention_clock_expiry(&replica->clock, summary->retention.age);
 	uint64_t end = first_within(replica, limit).first;
-	struct stream_retention longer = stream_retention_longest(summary->retention, held);
 
 	if (!id_is_zero(&summary->backup))
 		return false;
-	if (!stream_retention_equal(longer, summary->retention))
-		return next_trim(replica, longer, out);
+	if (held != UINT64_MAX) { /* EXPIRE could pass that offset, if records are appended before it */
+		end = u64_min(held, stream_clock_first_kept(replica, summary->retention));
+		*out = (struct stream_command){STREAM_TRIM, .offset = end};
+		return end > extents->first;
+	}
 	if (end == extents->first) {
 		*out = (struct stream_command){STREAM_EXPIRE, .term = term, .time.earliest = limit.wall};
 		return stream_extents_retained(extents, summary->retention, limit.wall) > extents->first ||

@@ -214,9 +214,12 @@ void stream_voters_turn(struct stream_replica *replica);
 /* stream_replica_clock.c */
 void stream_clock_load(struct stream_replica *replica);
 void stream_clock_observe(struct stream_replica *replica, const struct annex_view *view, msec wall);
-/* Returns whether the retention deletes records now that `held` does not keep, and then sets the command for that. */
-bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, struct stream_retention held,
-	struct stream_command *out);
+uint64_t stream_clock_first_kept(const struct stream_replica *replica, struct stream_retention retention); /* an offset */
+/*
+ * Returns whether the retention deletes records now, and then sets the command for that.
+ * held: the records from this offset on must stay; UINT64_MAX: no replica holds any.
+ */
+bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, uint64_t held, struct stream_command *out);
 
 /* stream_replica_fetch.c */
 void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request); /* ignores a duplicate */

@@ -278,17 +278,22 @@ static bool is_unfit_to_lead(const struct stream_replica *replica)
 		(replica->announced.is_copying && replica->backlog_bytes >= stream_replica_backlog_max(replica) / 2);
 }
 
-/* Replicas that do not vote count too. One that knows of no record sends its retention only for the start of a stream. */
-static struct stream_retention longest_hold(const struct stream_replica *replica)
+static uint64_t first_held_by(const struct stream_replica *replica, struct stream_retention hold)
 {
-	struct stream_retention held = own_hold(replica);
+	return stream_retention_equal(hold, STREAM_KEEP_LEAST) ? UINT64_MAX : stream_clock_first_kept(replica, hold);
+}
+
+/* Replicas that do not vote count too. One that knows of no record sends its retention only for the start of a stream. */
+static uint64_t first_held(const struct stream_replica *replica)
+{
+	uint64_t held = first_held_by(replica, own_hold(replica));
 
 	for (size_t i = 0; i < replica->peers.count; i++) {
 		const struct replica_peer *peer = replica->peers.slot[i].value;
 
 		if (peer->status.end > 0 && replica->now - peer->heard_at < HEALTH_PATIENCE &&
 			(group_annex_peer_capabilities(replica->options.group, &replica->peers.slot[i].key) & SKILL_V0_9) != 0)
-			held = stream_retention_longest(held, peer->status.retention);
+			held = u64_min(held, first_held_by(replica, peer->status.retention));
 	}
 	return held;
 }
@@ -309,7 +314,7 @@ static void lead(struct stream_replica *replica, uint64_t term, const struct vot
 		propose(replica,
 			&(struct stream_command){STREAM_START_RUN, *history, term,
 				.retention = first_retention(replica, poll)});
-	else if (stream_clock_next_expiry(replica, term, longest_hold(replica), &expiry))
+	else if (stream_clock_next_expiry(replica, term, first_held(replica), &expiry))
 		propose(replica, &expiry);
 	if (poll->successor && is_unfit_to_lead(replica) && replica->now >= replica->transfer_at) {
 		replica->transfer_at = replica->now + TRANSFER_EVERY;

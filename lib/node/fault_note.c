@@ -18,14 +18,15 @@ static struct id note_of(const char *kind, const char *name)
 
 void fault_note_publish(struct node *node, const char *kind, const char *name)
 {
-	const struct node_trouble *fault = node->troubles;
+	const struct node_trouble *fault = NULL;
 
 	if (!kind || !name || node->options.no_names)
 		return;
 	struct id note = note_of(kind, name);
 
-	while (fault && (strcmp(fault->kind, kind) != 0 || strcmp(fault->name, name) != 0))
-		fault = fault->next;
+	for (const struct node_trouble *one = node->troubles; one; one = one->next)
+		if (strcmp(one->kind, kind) == 0 && strcmp(one->name, name) == 0 && (!fault || one->code == FAULT_DISK))
+			fault = one;
 	node_note_set(node, node->now, &note, fault ? fault->text : NULL);
 	card_set_rank(announce_card(node->announce), &note, RANK_OF_FAULT);
 }

@@ -1,5 +1,6 @@
 /*
  * fault_note.h - a node's latest fault of each store, as a note in its catalog entry (node_card.h).
+ * A write that waits for its disk outranks later warnings.
  *
  * It is for clients that must explain a failure at once, and so cannot request reports.
  */

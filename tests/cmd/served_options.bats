@@ -52,6 +52,15 @@ has_no_advice() { mosaik-status -j | jq -e '[.problems[].text | select(test("edi
 	eventually has_no_advice
 }
 
+@test "the stored options of 0.9 show which one has changed" {
+	replica 1 1h --expect 1
+	stream edit --keep 2h
+	stop 1
+	cp "$BATS_TEST_DIRNAME/../stores/options-1" "$(has_file d1)"
+	replica 1 1h
+	eventually advice
+}
+
 @test "an edit replaces the quota of a serve line, and a later change of that line is a fault" {
 	serve() { ready mosaik-bootstrap --data d --expect 1 --serve "map m --quota $1" >/dev/null 2>>daemon.err && replicas[1]=$pid; }
 	serve 64K

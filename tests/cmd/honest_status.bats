@@ -45,7 +45,7 @@ reports_full_disk() {
 	mkfifo input
 	background mosaik-produce --replicated --data d s -w "$(scaled 60)" <>input 2>publisher.err
 	echo record >input
-	eventually eval '[ "$(mosaik-stream info s -o records)" = 1 ]'
+	eventually eval 'mosaik-stream info s -o records | grep -x 1'
 	reports_full_disk
 }
 

@@ -1,9 +1,9 @@
 /*
  * served_options.h - decides between the options of a served replica and the settings in the store's log.
  *
- * The log always applies. An option that has changed since the last start, and differs from the log, is *disputed*: the operator
- * probably expects it to apply. A dispute survives restarts. It ends with an edit of that setting, or with the next change of the
- * option. Without a stored form, no option counts as changed.
+ * The log always applies. An option that has changed since the last start, and differs from the log, is *disputed*: the
+ * operator probably expects it to apply. A dispute survives restarts. It ends with an edit of that setting, or with the next
+ * change of the option. Without a stored form, no option counts as changed.
  *
  *      [1, given, disputed, since]      followed by the 32 bytes of its BLAKE3 hash
  */

@@ -37,8 +37,8 @@ struct stream_peer_status {
 	msec wall;
 	bool is_full, is_copying;
 	/*
-	 * What the sender holds (stream_replica_set_hold), or STREAM_KEEP_LEAST. It is the configured retention if `end` is 0, or
-	 * if the sender lacks SKILL_V0_9.
+	 * What the sender holds (stream_replica_set_hold), or STREAM_KEEP_LEAST. It is the configured retention if `end` is 0,
+	 * or if the sender lacks SKILL_V0_9.
 	 */
 	struct stream_retention retention;
 };

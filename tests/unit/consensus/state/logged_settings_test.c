@@ -114,7 +114,7 @@ static void the_encodings_never_change(void **unused)
 	settings_edit_encode(&capacity_2, &out);
 	settings_result_encode(7, &out);
 	store_info_encode(&info, &out);
-	logged_settings_put(&out, &(struct logged_settings){capacity_2, 7, 1});
+	logged_settings_put(&out, &(struct logged_settings){capacity_2, 7, .edits = 1});
 	assert_true(bytes_equal(buffer_bytes(&out),
 		LITERAL("\x81\x18\xff"
 			"\x82\x18\xff\xa1\x05\x02"

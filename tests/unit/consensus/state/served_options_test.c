@@ -77,7 +77,7 @@ static void any_damage_is_noticed(void **state)
 	struct buffer stored = {0};
 
 	(void)state;
-	served_options_encode(&(struct served_options){attempts(3), attempts(7), INDEX}, &stored);
+	served_options_encode(&(struct served_options){attempts(3), attempts(7), .since = INDEX}, &stored);
 	for (size_t i = 0; i < stored.size; i++) {
 		assert_int_equal(served_options_decode(bytes_of(stored.data, i), &read), ERROR_MALFORMED);
 		stored.data[i] ^= 1;

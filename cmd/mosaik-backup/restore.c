@@ -285,7 +285,8 @@ static int check_loss(const struct job *job, struct remote *remote, const struct
 		return remote_outcome(remote, error);
 	if (info.entries == 0)
 		return EXIT_YES;
-	report("not-empty", NULL, "%s '%s' has %" PRIu64 " entr%s; to erase its writes since the backup, name it, or add --force",
+	report("not-empty", NULL,
+		"%s '%s' has %" PRIu64 " entr%s; to erase its writes since the backup, name it, or add --force",
 		collection_kind_name(saved->shape.kind), saved->name, info.entries, info.entries == 1 ? "y" : "ies");
 	return EXIT_DATA;
 }

@@ -29,7 +29,7 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	ready_before mosaik consume --as billing --arg orders -- test 4 != 2>billing.err
 	eventually has_group billing offset,failed '10 1'
 	eventually has_info first 3
-	mosaik stream dismiss orders billing
+	mosaik stream dismiss orders billing --all
 	eventually has_info first,records '10 0'
 	run -65 mosaik stream rewind orders audit 2
 	[[ $output == *"error[missed]"*"before offset 10 were deleted"* ]]

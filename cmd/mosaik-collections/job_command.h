@@ -8,7 +8,7 @@
 #include "cmd/shared/lease/job_claim.h"
 #include "cmd/shared/lease/command_slot.h"
 
-/* Starts the command of `take` for its RUNNING slot, as lease_supervisor_start does. Sets the job's variables in this process. */
+/* Starts the command of `take` for its RUNNING slot, as lease_supervisor_start does. Sets the job's variables here too. */
 void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct worker_settings *worker,
 	char *const *argv);
 /* The same for `work`, and the first slot of a batch. Call command_slot_turn before the loop next waits. */

@@ -30,7 +30,7 @@
 	"wait for them in the command, or start them with setsid(1)"
 
 /* The processes that remain after the command has exited under its lease. */
-enum leftovers {
+enum leftover_state {
 	LEFTOVERS_NONE,
 	LEFTOVERS_LINGER, /* they may still end by themselves */
 	LEFTOVERS_AWAIT_VERDICT, /* the command's success was reported, and the caller spares or ends them */
@@ -46,7 +46,7 @@ struct guard {
 	msec killed_at;        /* 0: it was not killed */
 	bool lease_was_over;
 	bool has_ended;        /* the command has exited; other processes of its group may remain */
-	enum leftovers leftovers;
+	enum leftover_state leftovers;
 	msec linger_until;     /* for LEFTOVERS_LINGER */
 	int stop_signal;       /* the last signal of the caller that asked the command to end; 0: none */
 	bool is_spared;

@@ -7,7 +7,7 @@
 #define PHRASE_SIZE 96
 
 /* A parsed command line. */
-struct line {
+struct parsed_line {
 	const struct command *command;
 	const struct common *common;
 	const struct subcommand *verb; /* NULL: the program has none */
@@ -41,17 +41,17 @@ bool options_was_typed(const struct command *command, const struct common *commo
 	return false;
 }
 
-static bool is_active_in(const struct line *line, size_t row, const char *names)
+static bool is_active_in(const struct parsed_line *line, size_t row, const char *names)
 {
 	return names && has_bit(line->common->active, row) && options_has_word(names, line->rows.row[row]->name);
 }
 
-static const char *origin_of(const struct line *line, size_t row)
+static const char *origin_of(const struct parsed_line *line, size_t row)
 {
 	return has_bit(line->common->said, row) ? "" : " (from the environment)";
 }
 
-[[noreturn]] static void refuse(const struct line *line, size_t row, const char *mode, const char *advice)
+[[noreturn]] static void refuse(const struct parsed_line *line, size_t row, const char *mode, const char *advice)
 {
 	if (line->verb)
 		options_tell_verb(line->verb->name);
@@ -60,7 +60,7 @@ static const char *origin_of(const struct line *line, size_t row)
 }
 
 /* Refuses the first option of `modes` that is in effect. `mode` is a phrase such as "with --replicated". */
-static void refuse_any(const struct line *line, const struct option_modes *modes, const char *mode)
+static void refuse_any(const struct parsed_line *line, const struct option_modes *modes, const char *mode)
 {
 	if (modes->subcommands && !options_has_word(modes->subcommands, line->verb->name))
 		return;
@@ -69,7 +69,7 @@ static void refuse_any(const struct line *line, const struct option_modes *modes
 			refuse(line, i, mode, modes->advice);
 }
 
-static void check_row(const struct line *line, const struct option_modes *modes)
+static void check_row(const struct parsed_line *line, const struct option_modes *modes)
 {
 	bool has_command = line->common->behind > 0;
 	char mode[PHRASE_SIZE];
@@ -93,7 +93,7 @@ static void check_row(const struct line *line, const struct option_modes *modes)
 
 void options_check_modes(const struct command *command, const struct common *common, const char *word)
 {
-	struct line line = {.command = command, .common = common, .verb = options_find_subcommand(command, word)};
+	struct parsed_line line = {.command = command, .common = common, .verb = options_find_subcommand(command, word)};
 	char mode[PHRASE_SIZE];
 
 	if (command->subcommands && !line.verb)
@@ -112,7 +112,7 @@ void options_check_modes(const struct command *command, const struct common *com
 
 void options_enter_mode(const struct command *command, const struct common *common, const char *word, const char *phrase)
 {
-	struct line line = {.command = command, .common = common};
+	struct parsed_line line = {.command = command, .common = common};
 
 	options_rows(command, &line.rows);
 	for (const struct option_modes *modes = command->modes; modes->options; modes++)

@@ -52,7 +52,7 @@ static void store_key(struct crew *crew, uint64_t key)
 
 void crew_leases_store(struct crew *crew)
 {
-	size_t listed = crew->producer->options.is_leader ? crew->roster.entries.count : 0;
+	size_t listed = crew->roster.entries.count;
 	bool fits = crew->lessees.count + listed <= GROUP_LESSEES_MAX;
 
 	buffer_clear(&crew->account->lessees);
@@ -422,6 +422,6 @@ uint64_t crew_leases_count_running(const struct crew *crew)
 bool crew_lease_allows(const struct subscription *worker, msec now)
 {
 	if (worker->roster_entry != NULL) /* L7 */
-		return worker->roster_entry->serial <= worker->crew->commit.lessees || !worker->crew->producer->options.is_leader;
+		return worker->roster_entry->serial <= worker->crew->commit.lessees;
 	return !crew_is_ordered(worker->crew) || (worker->lessee != NULL && now + GRANT_MIN <= worker->lessee->granted_until);
 }

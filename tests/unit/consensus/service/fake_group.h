@@ -490,6 +490,11 @@ uint64_t group_role_generation(const struct group *group)
 	return 0;
 }
 
+bool group_settings_has_own_quota(const struct group *group)
+{
+	return group_role_generation(group) == 0;
+}
+
 uint64_t group_settings_quota(const struct group *group)
 {
 	(void)group;

@@ -178,7 +178,7 @@ static void a_snapshot_has_the_settings_and_the_latest_level(void **unused)
 		replica.is_final = is_final;
 		assert_int_equal(copy_by_snapshot(&replica, &copy), OK);
 		assert_int_equal(copy.is_final, is_final);
-		assert_int_equal(copy.level, level_latest());
+		assert_int_equal(copy.level, level_needed(SKILL_V0_8));
 		assert_true(copy.settings.index == replica.index && copy.settings.edits == 1);
 		assert_true(info_of(&copy).settings.capacity == 2 && info_of(&copy).founding_capacity == 9);
 	}

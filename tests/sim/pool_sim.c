@@ -190,6 +190,7 @@ static void note_proposal(struct sim_pool_host *host, const struct pool_request 
 			store->least_replicas = request->spec.replicas;
 		store->may_be_deleted |= request->verb == POOL_DESTROY_FORCED;
 		store->may_be_checked |= request->verb == POOL_DESTROY;
+		store->may_have_old_tombstone |= request->verb == POOL_DESTROY && sim->capabilities == 0;
 	}
 }
 

@@ -143,6 +143,7 @@ struct sim_store {
 	bool has_lost_heir; /* a disk was wiped or rolled back after the recovery */
 	bool may_be_deleted; /* a forced destroy was requested */
 	bool may_be_checked; /* another destroy was requested */
+	bool may_have_old_tombstone; /* that was before the end of the upgrade, so its tombstone counts as forced */
 	bool is_doomed; /* a host has deleted its copy for a destroy */
 	bool is_destroyed; /* a destroy has succeeded */
 	bool may_have_survivors; /* of a destroy: a host was rolled back or removed, or its record was outdated */

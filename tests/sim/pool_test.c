@@ -353,7 +353,7 @@ static void recover_cut_off(struct pool_run *run, struct sim_pool_host *host)
 
 	if (!host->is_up || host->side == 0 || sim->capabilities == 0 || !pool_group_is_member(host, n) ||
 		host->disk.directory[n].placement.record.generation == 0 || !host->disk.directory[n].last ||
-		host->replica[n].leader || sim->store[n].recovery)
+		host->replica[n].leader || sim->store[n].recovery || sim->store[n].may_have_old_tombstone)
 		return;
 	pool_group_recover(host, n);
 	if (sim->registry[1].history != 0 || draw(run, 2) == 0)

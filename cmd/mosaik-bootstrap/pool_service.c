@@ -222,16 +222,6 @@ static void review_voters(struct pool_service *pool, msec now)
 		stores_wake(pool->registry);
 }
 
-static void review_upgrade(struct pool_service *pool, const struct group *registry)
-{
-	const struct state *state = group_state(registry);
-	bool was_upgraded = registry_is_upgraded(registry_of(state));
-
-	registry_set_capabilities(state, group_capabilities(registry));
-	if (registry_is_upgraded(registry_of(state)) != was_upgraded)
-		pool_agent_wake(&pool->agent, pool->now);
-}
-
 static enum pool_standing standing_of(enum drain_mode drain)
 {
 	return drain != DRAIN_OFF ? STANDING_DRAINED : STANDING_OPEN;
@@ -248,7 +238,7 @@ static void publish(struct pool_service *pool, msec now)
 {
 	enum pool_standing standing = pool->standing;
 
-	/* A planner of 0.7 reads no reports, and exchanges only a target that is full. */
+	/* The planner exchanges a target that is full. */
 	if (standing == STANDING_OPEN && pool->agent.refusals > 0)
 		standing = STANDING_FULL;
 	pool->network.note.incoming = pool->agent.incoming;
@@ -411,7 +401,7 @@ void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drai
 	const struct group *group = stores_group(pool->registry);
 
 	if (group) {
-		review_upgrade(pool, group);
+		registry_set_capabilities(group_state(group), group_capabilities(group));
 		pool_archives_turn(&pool->archives, now, registry_of(group_state(group)));
 	}
 	if (now >= pool->report_at && drain == DRAIN_FORCED) /* no event tells that the drain has released a copy */

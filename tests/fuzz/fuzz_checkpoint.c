@@ -49,11 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (checkpoint_decode(bytes_of(data, size), &checkpoint) != OK)
 		return 0;
 	check_round_trip(&checkpoint);
-	checkpoint_rewind(&checkpoint, checkpoint.cursor / 2, 1);
-	uint64_t failed = checkpoint_summarize(&checkpoint, 0, checkpoint.cursor).failed;
-	uint64_t retried = checkpoint_retry(&checkpoint, 0, UINT64_MAX);
-	ASSERT(retried == failed);
-	check_round_trip(&checkpoint);
+	ASSERT(checkpoint_summarize(&checkpoint, 0, checkpoint.cursor).failed <= checkpoint.records.count);
 	checkpoint_records_fini(&checkpoint.records);
 	return 0;
 }

@@ -17,6 +17,7 @@
 #include "node/node_internal.h"
 #include "streams/protocol/solo.h"
 #include "streams/protocol/streams_internal.h"
+#include "tests/sim/checkpoint_edit.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/stream_cluster.h"
 

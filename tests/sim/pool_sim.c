@@ -190,7 +190,6 @@ static void note_proposal(struct sim_pool_host *host, const struct pool_request 
 			store->least_replicas = request->spec.replicas;
 		store->may_be_deleted |= request->verb == POOL_DESTROY_FORCED;
 		store->may_be_checked |= request->verb == POOL_DESTROY;
-		store->may_have_old_tombstone |= request->verb == POOL_DESTROY && sim->capabilities == 0;
 	}
 }
 
@@ -302,17 +301,6 @@ void pool_sim_restore(struct sim_pool_host *host, const struct sim_pool_disk *sn
 	}
 	pool_sim_trace(host, "is rolled back", POOL_SIM_STORES);
 	pool_oracle_on_disk_loss(host->sim);
-}
-
-void pool_sim_end_upgrade(struct pool_sim *sim)
-{
-	sim->capabilities = SKILL_V0_8;
-	pool_sim_trace(sim->host, "ends the upgrade", POOL_SIM_STORES);
-	POOL_SIM_EACH_HOST (host, sim) {
-		registry_set_capabilities(&host->registry, sim->capabilities);
-		if (host->is_up)
-			pool_agent_wake(&host->agent, sim->now);
-	}
 }
 
 void pool_sim_advance(struct pool_sim *sim, msec span)

@@ -143,7 +143,6 @@ struct sim_store {
 	bool has_lost_heir; /* a disk was wiped or rolled back after the recovery */
 	bool may_be_deleted; /* a forced destroy was requested */
 	bool may_be_checked; /* another destroy was requested */
-	bool may_have_old_tombstone; /* that was before the end of the upgrade, so its tombstone counts as forced */
 	bool is_doomed; /* a host has deleted its copy for a destroy */
 	bool is_destroyed; /* a destroy has succeeded */
 	bool may_have_survivors; /* of a destroy: a host was rolled back or removed, or its record was outdated */
@@ -168,7 +167,6 @@ struct pool_sim {
 	struct sim_store store[POOL_SIM_STORES];
 	size_t stores;
 	struct sim_pool_tally tally;
-	uint64_t capabilities; /* of every group */
 	uint64_t serial; /* for keys, runs, incarnations and histories */
 	struct pool_candidate candidate[POOL_SIM_HOSTS];
 };
@@ -179,7 +177,6 @@ struct pool_sim {
 
 struct pool_sim *pool_sim_new(uint64_t seed); /* all hosts are up */
 void pool_sim_free(struct pool_sim *sim);
-void pool_sim_end_upgrade(struct pool_sim *sim); /* until then, the records are those of 0.7 */
 void pool_sim_advance(struct pool_sim *sim, msec span);
 void pool_sim_require(struct pool_sim *sim, bool holds, const char *failure);
 bool pool_sim_chance(struct pool_sim *sim, uint64_t percent);

@@ -109,8 +109,7 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	status.size = last->size;
 	status.history = last->history;
 	status.last = last->index;
-	status.log = (struct pool_log){last->index, u64_max(last->configuration, last->edited), last->settings,
-		host->sim->capabilities != 0};
+	status.log = (struct pool_log){last->index, u64_max(last->configuration, last->edited), last->settings, true};
 	status.is_sole_voter = last->voters == 1 && !status.has_no_vote;
 	status.is_just_recovered = last->is_recovery;
 	if (pool_group_has_heir(host, index_of(host, own)))

@@ -209,7 +209,7 @@ void pool_oracle_on_turn(struct pool_sim *sim, size_t n)
 
 	shorten_trunk(sim, store);
 	const struct sim_pool_host *leader = pool_group_trunk_leader(sim, n);
-	uint64_t registry = leader && sim->capabilities != 0 ? sim->registry[leader->side].history : 0;
+	uint64_t registry = leader ? sim->registry[leader->side].history : 0;
 
 	if (registry == 0 || registry != store->pending.registry || store->head->configuration != store->pending.configuration)
 		store->pending = (struct sim_notice){registry != 0 ? store->head->configuration : 0, registry, sim->now};

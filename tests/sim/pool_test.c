@@ -170,7 +170,7 @@ static void edit_quota(struct pool_run *run, struct sim_pool_host *host, size_t 
 	const struct store_settings edit = {.named = SETTING_BIT(SETTING_QUOTA),
 		.quota = SETTING_QUOTA_MIN + ++run->sim->serial};
 
-	if (run->sim->capabilities != 0 && pool_group_edit(host, n, &edit) != 0)
+	if (pool_group_edit(host, n, &edit) != 0)
 		count_edit(run, n);
 }
 
@@ -351,9 +351,9 @@ static void recover_cut_off(struct pool_run *run, struct sim_pool_host *host)
 	struct pool_sim *sim = run->sim;
 	size_t n = sim->stores > 0 ? draw(run, sim->stores) : 0;
 
-	if (!host->is_up || host->side == 0 || sim->capabilities == 0 || !pool_group_is_member(host, n) ||
+	if (!host->is_up || host->side == 0 || !pool_group_is_member(host, n) ||
 		host->disk.directory[n].placement.record.generation == 0 || !host->disk.directory[n].last ||
-		host->replica[n].leader || sim->store[n].recovery || sim->store[n].may_have_old_tombstone)
+		host->replica[n].leader || sim->store[n].recovery)
 		return;
 	pool_group_recover(host, n);
 	if (sim->registry[1].history != 0 || draw(run, 2) == 0)
@@ -396,8 +396,6 @@ static void disturb_registry(struct pool_run *run)
 /* Returns true in so many of 600 steps, if the seed has these faults. */
 static bool strikes(const struct pool_run *run, unsigned faults, size_t steps)
 {
-	if (faults == WITH_OLD_DISKS && run->sim->capabilities == 0) /* a record of 0.7 cannot expose an outdated copy */
-		return false;
 	return (run->faults & faults) == faults && draw(run, 600) < steps;
 }
 
@@ -651,13 +649,10 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	run->count = count;
 	run->faults = (unsigned)rng_next(&sim->rng) & WITH_ALL;
 	sim->is_verbose = is_verbose;
-	size_t upgraded_at = draw(run, 5) == 0 ? draw(run, FAULT_STEPS) : 0;
 
 	POOL_SIM_EACH_HOST (host, sim)
 		draw_size(run, host);
 	for (size_t step = 0; step < FAULT_STEPS && !sim->failure; step++) {
-		if (step == upgraded_at)
-			pool_sim_end_upgrade(sim);
 		inject_fault(run);
 		if (draw(run, 2) == 0)
 			run_client(run, &run->client[draw(run, CLIENTS)]);

@@ -17,6 +17,7 @@
 #include "core/wire/level.h"
 #include "streams/ledger/group_operation.h"
 #include "streams/records/criteria.h"
+#include "tests/sim/checkpoint_edit.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/stream_cluster.h"
 

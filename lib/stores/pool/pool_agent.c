@@ -151,12 +151,9 @@ static void settle(struct agent_pass *pass)
 static void remember(struct agent_pass *pass)
 {
 	struct pool_agent *agent = pass->agent;
-	struct pool_memory memory = agent->memory;
 
-	if (pass->view->registry && !registry_is_upgraded(pass->view->registry))
-		memory.unconfirmed = (struct number_table){0}; /* 0.7 could not read the file */
 	if (pool_agent_start_task(pass, &agent->memory_disk, NULL))
-		agent->ops->remember(agent->driver, &memory);
+		agent->ops->remember(agent->driver, &agent->memory);
 }
 
 static void use_registry(struct agent_pass *pass)

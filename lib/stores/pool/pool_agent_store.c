@@ -174,7 +174,7 @@ static struct step_input find_input(struct agent_pass *pass, const struct pool_r
 		.copy = number_table_get(&agent->moved, any->generation) ? STEP_MOVED_COPY : STEP_NO_COPY,
 		.predecessor = record ? find_predecessor(pass, record) : POOL_HOSTS_MAX,
 		.lacks_room = pass->view->lacks_room,
-		.is_upgraded = pass->view->registry && registry_is_upgraded(pass->view->registry),
+		.has_registry = pass->view->registry != NULL,
 		.time = tombstones_next_time(&agent->memory.tombstones, pass->view->wall)};
 
 	if (number_table_get(&agent->refused, any->generation))

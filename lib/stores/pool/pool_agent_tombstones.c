@@ -14,7 +14,7 @@ struct tombstone pool_agent_find_tombstone(const struct pool_agent *agent, uint6
 
 enum pool_destruction pool_agent_destruction_to_record(const struct agent_pass *pass, enum pool_destruction destruction)
 {
-	return pass->view->registry && registry_is_upgraded(pass->view->registry) ? destruction : DESTRUCTION_FORCED;
+	return pass->view->registry ? destruction : DESTRUCTION_FORCED;
 }
 
 static void learn_tombstones(struct pool_agent *agent, const struct tombstones *other)

@@ -58,8 +58,6 @@ enum pool_verdict pool_edit_decide(const struct registry *registry, const struct
 		edited.spec.replicas = request->spec.replicas;
 	if (request->edited & SETTING_BIT(SETTING_ON))
 		memcpy(edited.spec.tag, request->spec.tag, sizeof edited.spec.tag);
-	if (!registry_is_upgraded(registry)) /* the store refuses the edit, and gives the reason */
-		return POOL_NEEDS_EDIT;
 	if (edited.spec.replicas == record->spec.replicas && strcmp(edited.spec.tag, record->spec.tag) == 0)
 		return POOL_NEEDS_EDIT;
 	return pool_edit_has_hosts(registry, &edited, record->spec.tag, &answer->census) ? POOL_NEEDS_EDIT : POOL_LACKS_HOSTS;

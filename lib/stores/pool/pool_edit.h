@@ -11,7 +11,7 @@
 
 #include "stores/pool/pool_request.h"
 
-/* Returns the first request. A registry of 0.7 accepts it if the edit names only the replicas. store: as for POOL_DESTROY. */
+/* Returns the first request. store: as for POOL_DESTROY. */
 struct pool_request pool_edit_request(const struct pool_spec *store, const struct store_settings *edit);
 /* Whether enough hosts fit this record. Those that stay count, unless they lack a tag that is new. */
 bool pool_edit_has_hosts(const struct registry *registry, const struct pool_record *edited, const char *old_tag,

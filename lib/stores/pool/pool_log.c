@@ -82,7 +82,7 @@ bool pool_log_is_behind_record(const struct step_input *input)
 
 enum pool_action pool_log_step(const struct step_input *input, struct pool_record *record)
 {
-	if (!input->is_upgraded || !input->status.log.is_editable)
+	if (!input->has_registry || !input->status.log.is_editable)
 		return ACTION_KEEP;
 	if (pool_log_missing(&input->status.log, record, input->stored).named != 0)
 		return ACTION_ADD_SETTINGS;
@@ -100,5 +100,5 @@ uint8_t pool_log_replicas(const struct step_input *input)
 
 	if (store_settings_has(logged, SETTING_REPLICAS))
 		return (uint8_t)u64_max(recorded, logged->replicas);
-	return (uint8_t)u64_max(recorded, input->is_upgraded && input->stored ? input->stored->spec.replicas : 0);
+	return (uint8_t)u64_max(recorded, input->has_registry && input->stored ? input->stored->spec.replicas : 0);
 }

@@ -1,7 +1,7 @@
 /*
  * pool_log.h - the log of a placed store owns its settings and voters. Its record has only a copy, for the planner.
  *
- * Once the upgrade from 0.7 has ended, the store's leader commits the settings that only the record has. From then on it copies
+ * The store's leader commits the settings that only the record has. From then on it copies
  * the log's settings into the record, with its history and its applied index. Within a history the higher index wins, so a
  * deposed leader cannot put older values back. A copy from another history is replaced only while there is no conflict. So is a
  * higher index that a leader has outlasted: it was not deposed, so that index is from a fork that was discarded.

@@ -411,7 +411,7 @@ static size_t find_misplaced(struct move_planner *planner, const struct pool_vie
 
 /* ---- plans ---- */
 
-/* A daemon of 0.7 does not give a copy up, but keeps it until the move has ended, so it is not chosen again. */
+/* A daemon without reports keeps its copy until the move has ended, so it is not chosen again. */
 static enum move_verdict replace_full_target(struct move_planner *planner, struct pool_record *record)
 {
 	struct pool_view view;

@@ -64,7 +64,7 @@ enum move_verdict move_plan_repair(struct move_planner *planner, struct pool_rec
 enum move_verdict move_plan_balance(struct move_planner *planner, struct pool_record *record);
 enum pool_remark move_find_remark(struct move_planner *planner, const struct pool_record *record); /* POOL_REMARKS: none */
 
-/* Whether a leader reports a quorum. A daemon of 0.7 reports nothing, so with one, a majority of the hosts is enough. */
+/* Whether a leader reports a quorum. If the reports of a host are missing, a majority of the hosts is enough. */
 bool move_is_led(const struct registry *registry, const struct pool_record *record);
 bool move_has_quorum(const struct registry *registry,
 	const struct pool_record *record); /* or has the hosts to elect a leader */

@@ -28,7 +28,7 @@ struct pool_candidate {
 	uint64_t free_disk; /* bytes */
 	enum pool_obstacle obstacle;
 	bool requests_repair; /* see pool_rollout.h */
-	const struct pool_reports *reports; /* borrowed; NULL: it is down, or runs 0.7 */
+	const struct pool_reports *reports; /* borrowed; NULL: it is down, or its card has none */
 };
 
 #define POOL_CENSUS_NAMES_SIZE 256

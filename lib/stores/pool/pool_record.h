@@ -5,7 +5,7 @@
  *      host   = [peer, host name, run, state, voters digest, voters count], and `line` if the store was adopted
  *      spec   = [kind, name, types, capacity, quota, timing, keep bytes, keep age, attempts, replicas, tag]
  *
- * Each of the three may end with optional fields (core/wire/fields.h). 0.7 rejects them, so see registry_is_upgraded.
+ * Each of the three may end with optional fields (core/wire/fields.h).
  *
  *      FOUNDING --- its leader ---> LIVE <--- it has data --- CHECKING
  *          |                         |  \--- destroy ----------^  |

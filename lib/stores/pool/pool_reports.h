@@ -1,8 +1,8 @@
 /*
  * pool_reports.h - what a daemon reports to the planner: its room for copies, and the stores that it leads or cannot serve.
  *
- * The reports travel in the notes "pool reports 0", "pool reports 1" and so on, as words that spaces separate. A daemon of 0.7
- * has no such note. A reader skips the words, and the further numbers in a word, that it does not know.
+ * The reports travel in the notes "pool reports 0", "pool reports 1" and so on, as words that spaces separate.
+ * A reader skips the words, and the further numbers in a word, that it does not know.
  *
  *      r,DISK,MEMORY                   the room, in MiB
  *      lGENERATION,DISK,MEMORY         it leads a quorum of this store, which has that size. GENERATION has 16 hex digits

@@ -40,11 +40,6 @@ void pool_request_encode(const struct pool_request *request, struct buffer *out)
 	fields_put(out, request_fields, request);
 }
 
-bool pool_request_has_fields(const struct pool_request *request)
-{
-	return request->edited != 0 || pool_spec_has_fields(&request->spec);
-}
-
 enum error pool_request_decode(struct bytes encoded, struct pool_request *out)
 {
 	struct cbor in;
@@ -164,7 +159,7 @@ static enum pool_verdict decide_create(const struct registry *registry, const st
 		return judge_existing(spec, answer);
 	if (view->name_use != NAME_IS_FREE)
 		return judge_absent(view, POOL_NEEDS_CHANGE);
-	record.has_default_replicas = spec->replicas == 0 && registry_is_upgraded(registry);
+	record.has_default_replicas = spec->replicas == 0;
 	if (record.spec.replicas == 0)
 		record.spec.replicas = pool_plan_default_replicas(view->candidate, view->count, view->expect);
 	if (!pool_plan(registry, view->candidate, view->count, &record, &answer->census))
@@ -209,22 +204,13 @@ static enum pool_verdict decide_adoption(const struct registry *registry, const 
 }
 
 static enum pool_verdict decide_scale(const struct registry *registry, const struct pool_request *request,
-	struct pool_answer *answer, struct registry_changes *changes)
+	struct pool_answer *answer)
 {
-	struct pool_record record = answer->record[0];
-	uint8_t replicas = request->spec.replicas;
+	enum pool_phase phase = answer->record[0].phase;
 
-	if (record.phase != POOL_LIVE)
-		return record.phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_AWAITS_FOUNDERS;
-	if (registry_is_upgraded(registry) || request->edited != 0 || request->edit_index != 0)
-		return pool_edit_decide(registry, request, answer);
-	if (record.spec.replicas == replicas)
-		return pool_record_is_moving(&record) ? POOL_AWAITS_MOVES : POOL_DONE;
-	record.spec.replicas = replicas;
-	if (!pool_edit_has_hosts(registry, &record, record.spec.tag, &answer->census))
-		return POOL_LACKS_HOSTS;
-	registry_put(changes, registry, &record, IF_UNCHANGED);
-	return POOL_NEEDS_CHANGE;
+	if (phase != POOL_LIVE)
+		return phase == POOL_CHECKING ? POOL_AWAITS_CHECK : POOL_AWAITS_FOUNDERS;
+	return pool_edit_decide(registry, request, answer);
 }
 
 /* POOL_SCALE, and both kinds of destruction. */
@@ -254,7 +240,7 @@ static enum pool_verdict decide_change(const struct registry *registry, const st
 			record.spec.replicas != request->spec.replicas))
 		return POOL_AWAITS_LINES;
 	if (request->verb == POOL_SCALE)
-		return decide_scale(registry, request, answer, changes);
+		return decide_scale(registry, request, answer);
 	bool needs_check = request->verb == POOL_DESTROY && !pool_retirement_is_released(&record);
 
 	if (needs_check && record.phase != POOL_LIVE)

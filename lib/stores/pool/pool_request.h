@@ -7,7 +7,7 @@
  *      request = [verb, spec, generation, peer]
  *      answer  = [verdict, replicas, [daemons for each obstacle...], [record...]]
  *
- * Each may end with optional fields (core/wire/fields.h), which 0.7 rejects.
+ * Each may end with optional fields (core/wire/fields.h).
  */
 #ifndef POOL_POOL_REQUEST_H
 #define POOL_POOL_REQUEST_H
@@ -109,7 +109,6 @@ struct pool_planner {
 	void (*find_served)(void *self, const struct pool_spec *spec, struct pool_served *out);
 };
 
-bool pool_request_has_fields(const struct pool_request *request); /* optional ones, which a member of 0.7 rejects */
 void pool_request_encode(const struct pool_request *request, struct buffer *out); /* appends */
 MUST_CHECK enum error pool_request_decode(struct bytes encoded, struct pool_request *out);
 void pool_answer_encode(const struct pool_answer *answer, struct buffer *out); /* appends */

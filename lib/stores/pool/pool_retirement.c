@@ -31,7 +31,7 @@ bool pool_retirement_is_awaited(const struct registry *registry, uint64_t genera
 {
 	struct pool_record record;
 
-	if (!registry_is_upgraded(registry) || !registry_get(registry, generation, &record))
+	if (!registry_get(registry, generation, &record))
 		return false;
 	size_t own = pool_record_find(&record, drained);
 

@@ -170,7 +170,7 @@ static bool update_own_host(const struct step_input *input, struct pool_host *ow
 		own->line = line;
 		return true;
 	}
-	if (!input->is_upgraded || own->is_released == is_released)
+	if (!input->has_registry || own->is_released == is_released)
 		return false;
 	own->is_released = is_released;
 	return true;

@@ -42,7 +42,7 @@ struct pool_log {
 	uint64_t index;
 	uint64_t changed_index; /* of the last change of its settings or voters */
 	struct store_settings settings; /* those that the log has; a stream's include its retention */
-	bool is_editable; /* its gate admits settings */
+	bool is_editable; /* the replica is open */
 };
 
 /* What an open replica knows. All false: it is not open, or has no history. */
@@ -95,7 +95,7 @@ struct step_input {
 	bool is_led; /* see move_is_led; only set for the target of a move, and for a new copy */
 	bool has_survivor; /* see pool_view_has_survivor; only set in the phase DESTROYING */
 	bool has_outlasted_record; /* pool_log_is_behind_record has held for longer than a deposed leader lasts */
-	bool is_upgraded; /* see registry_is_upgraded */
+	bool has_registry; /* this daemon has a copy of it */
 	msec time; /* for a new phase; see tombstones_next_time */
 };
 

@@ -7,7 +7,7 @@
 enum store_quorum {
 	QUORUM_IS_LOST,
 	QUORUM_IS_EXPECTED, /* a majority of the hosts can serve the store, but none reports that it leads */
-	QUORUM_IS_LED /* a daemon of 0.7 reports nothing, so with one, that majority is enough */
+	QUORUM_IS_LED /* if the reports of a host are missing, that majority is enough */
 };
 
 /* The registry must have a planner. spec: NULL for any store. The view is for a move, and is valid until the next look. */

@@ -78,11 +78,6 @@ bool registry_has(const struct registry *registry, uint64_t generation)
 	return entry_of(registry, generation) != NULL;
 }
 
-bool registry_is_upgraded(const struct registry *registry)
-{
-	return (registry->capabilities & SKILL_V0_8) != 0;
-}
-
 /* ---- commands ---- */
 
 void registry_put(struct registry_changes *changes, const struct registry *seen, const struct pool_record *record,

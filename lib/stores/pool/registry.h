@@ -36,8 +36,6 @@ struct state registry_new(void);
 const struct registry *registry_of(const struct state *state);
 void registry_set_planner(const struct state *state, const struct pool_planner *planner); /* borrowed */
 void registry_set_capabilities(const struct state *state, uint64_t capabilities); /* see group_capabilities */
-/* Whether the upgrade from 0.7 has ended. Until then, the group refuses a command that has a record with optional fields. */
-bool registry_is_upgraded(const struct registry *registry);
 /*
  * Returns SKILL_V0_9 if the spec has a stream name or a tag that 0.8 refuses (near_is_long_hex), and otherwise 0. Without that
  * capability, every request with the spec fails with ERROR_OLDER_MEMBER.

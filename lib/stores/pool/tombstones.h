@@ -11,7 +11,7 @@
 struct tombstone {
 	uint64_t generation;
 	msec time;
-	/* Optional fields (core/wire/fields.h), which 0.7 rejects. */
+	/* Optional fields (core/wire/fields.h). */
 	enum pool_destruction destruction;
 };
 

@@ -94,13 +94,5 @@ MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkp
 struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next);
 /* Moves the group forward to `end`, as if it had finished every record before that. */
 void checkpoint_finish_before(struct group_checkpoint *checkpoint, uint64_t end);
-/* Counts the unfinished and failed records below `first` as lost, and removes them. Call it before any other edit. */
-void checkpoint_expire(struct group_checkpoint *checkpoint, uint64_t first);
-/* Removes the failed records from `first` up to `end`, and returns their number. */
-uint64_t checkpoint_dismiss(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end);
-/* Moves the group to `offset`. Failed records below it stay failed. epoch: a new random number. */
-void checkpoint_rewind(struct group_checkpoint *checkpoint, uint64_t offset, uint64_t epoch);
-/* Gives the failed records from `first` up to `end` all their attempts again, and returns their number. */
-uint64_t checkpoint_retry(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end);
 
 #endif

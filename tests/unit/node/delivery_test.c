@@ -1,4 +1,5 @@
 /* delivery_test.c - consumers of a replicated stream. The nodes are real, and the test plays the Raft group and the journal. */
+#include "tests/sim/checkpoint_edit.h"
 #include "tests/unit/node/world.h"
 
 #include "streams/ledger/checkpoint.h"

@@ -45,7 +45,7 @@ static void prepare(struct fixture *fixture)
 				true}},
 		.member = {MEMBER_IS_SOUND, MEMBER_IS_SOUND},
 		.predecessor = POOL_HOSTS_MAX,
-		.is_upgraded = true};
+		.has_registry = true};
 }
 
 static enum pool_action step(struct fixture *fixture)
@@ -136,19 +136,6 @@ static void a_replica_stays_until_the_number_in_its_own_log_is_met(void **unused
 	assert_int_equal(step(&fixture), ACTION_KEEP); /* its placement counts instead */
 }
 
-static void the_registry_decides_until_the_upgrade_has_ended(void **unused)
-{
-	struct fixture fixture;
-
-	(void)unused;
-	prepare(&fixture);
-	fixture.input.is_upgraded = false;
-	fixture.input.status.log = (struct pool_log){.index = 20};
-	fixture.stored.spec.replicas = 3;
-	assert_int_equal(step(&fixture), ACTION_HAND_OVER);
-	assert_false(pool_record_has_fields(&fixture.next));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -157,7 +144,6 @@ int main(void)
 		cmocka_unit_test(the_record_gets_the_settings_and_keeps_the_founding_capacity),
 		cmocka_unit_test(a_higher_index_wins_within_a_history_and_otherwise_the_only_history),
 		cmocka_unit_test(a_replica_stays_until_the_number_in_its_own_log_is_met),
-		cmocka_unit_test(the_registry_decides_until_the_upgrade_has_ended),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

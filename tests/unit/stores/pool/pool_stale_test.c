@@ -148,13 +148,11 @@ static void find_served(void *self, const struct pool_spec *spec, struct pool_se
 	out->unconfirmed = pool_agent_find_unconfirmed(&((struct bench *)self)->agent, spec);
 }
 
-/* Like the group, it refuses a command that needs the end of the upgrade. */
 static void commit(struct bench *bench, struct bytes command)
 {
 	const struct state *state = &bench->registry;
 	struct buffer result = {0};
 
-	assert_true(state->ops->needs(state->self, command) == 0 || registry_is_upgraded(registry_of(state)));
 	state->ops->apply(state->self, &(struct state_moment){0}, command, &result, NULL);
 	buffer_fini(&result);
 	pool_agent_wake(&bench->agent, bench->now);
@@ -230,7 +228,6 @@ static struct bench *bench_new(const struct pool_record *stored)
 	bench->sole_voter = SOLE_VOTER_WAITS;
 	bench->status = (struct replica_status){.has_history = true, .history = history, .last = 10, .is_sole_voter = true};
 	registry_set_planner(&bench->registry, &bench->planner);
-	registry_set_capabilities(&bench->registry, SKILL_V0_8);
 	pool_agent_init(&bench->agent, 0, &(struct pool_self){{{1}}, "a", 1}, &(struct pool_memory){0});
 	pool_agent_attach(&bench->agent, &ops, bench);
 	if (stored)
@@ -372,29 +369,26 @@ static void only_a_listed_leader_of_the_only_history_finds_a_store_unused(void *
 	}
 }
 
-static void a_tombstone_says_whether_the_store_was_unused_only_after_the_upgrade(void **unused)
+static void a_tombstone_records_that_the_store_was_unused(void **unused)
 {
 	(void)unused;
-	for (uint64_t capabilities = 0; capabilities <= SKILL_V0_8; capabilities += SKILL_V0_8) {
-		const struct pool_record record = record_of(1);
-		struct bench *bench = bench_new(&record);
-		struct tombstone tombstone;
-		struct pool_memory memory;
+	const struct pool_record record = record_of(1);
+	struct bench *bench = bench_new(&record);
+	struct tombstone tombstone;
+	struct pool_memory memory;
 
-		registry_set_capabilities(&bench->registry, capabilities);
-		put(bench, &record);
-		bench->quorum = QUORUM_IS_UP;
-		bench->status.is_final = true;
-		bench->status.content = CONTENT_IS_VOID;
-		run(bench, 2000);
-		assert_int_equal(bench->erased[ERASE_DESTROYED], 1);
-		assert_int_equal(pool_memory_decode(buffer_bytes(&bench->file), &memory), OK);
-		assert_true(tombstones_get(&memory.tombstones, GENERATION, &tombstone));
-		assert_int_equal(tombstone.destruction, capabilities != 0 ? DESTRUCTION_OF_UNUSED : DESTRUCTION_FORCED);
-		assert_int_equal(bench->file.data[1], capabilities != 0 ? 2 : 1); /* the format */
-		pool_memory_fini(&memory);
-		bench_free(bench);
-	}
+	put(bench, &record);
+	bench->quorum = QUORUM_IS_UP;
+	bench->status.is_final = true;
+	bench->status.content = CONTENT_IS_VOID;
+	run(bench, 2000);
+	assert_int_equal(bench->erased[ERASE_DESTROYED], 1);
+	assert_int_equal(pool_memory_decode(buffer_bytes(&bench->file), &memory), OK);
+	assert_true(tombstones_get(&memory.tombstones, GENERATION, &tombstone));
+	assert_int_equal(tombstone.destruction, DESTRUCTION_OF_UNUSED);
+	assert_int_equal(bench->file.data[1], 2); /* the format */
+	pool_memory_fini(&memory);
+	bench_free(bench);
 }
 
 static void only_a_forced_destroy_deletes_a_copy_with_data(void **unused)
@@ -679,7 +673,7 @@ int main(void)
 		cmocka_unit_test(a_sole_founder_opens_only_after_a_read),
 		cmocka_unit_test(an_outdated_sole_voter_waits_until_it_is_recovered),
 		cmocka_unit_test(only_a_listed_leader_of_the_only_history_finds_a_store_unused),
-		cmocka_unit_test(a_tombstone_says_whether_the_store_was_unused_only_after_the_upgrade),
+		cmocka_unit_test(a_tombstone_records_that_the_store_was_unused),
 		cmocka_unit_test(only_a_forced_destroy_deletes_a_copy_with_data),
 		cmocka_unit_test(a_note_closes_a_copy_and_deletes_nothing),
 		cmocka_unit_test(after_missed_tombstones_only_adopt_registers_a_copy),

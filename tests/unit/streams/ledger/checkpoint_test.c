@@ -33,8 +33,6 @@ static void every_unfinished_record_is_counted_once_wherever_the_stream_begins(v
 		struct buffer stored = {0};
 
 		assert_int_equal(before.lost + before.failed + before.backlog, 100 + 3 + 4);
-		checkpoint_expire(&checkpoint, first);
-		checkpoint_rewind(&checkpoint, 12, 1);
 		checkpoint_encode(&checkpoint, &stored);
 		assert_int_equal(checkpoint_decode(buffer_bytes(&stored), &read), OK);
 		assert_int_equal(checkpoint_summarize(&read, first, 12).lost, before.lost);
@@ -42,18 +40,6 @@ static void every_unfinished_record_is_counted_once_wherever_the_stream_begins(v
 		checkpoint_records_fini(&read.records);
 		buffer_fini(&stored);
 	}
-}
-
-static void a_dismissal_removes_only_failed_records(void **state)
-{
-	struct group_checkpoint checkpoint = sample();
-
-	(void)state;
-	assert_int_equal(checkpoint_dismiss(&checkpoint, 4, 5), 0);
-	assert_int_equal(checkpoint_dismiss(&checkpoint, 6, 7), 1);
-	assert_int_equal(checkpoint_dismiss(&checkpoint, 0, UINT64_MAX), 1);
-	assert_true(checkpoint.records.count == 1 && checkpoint.records.record[0].offset == 4);
-	checkpoint_records_fini(&checkpoint.records);
 }
 
 static uint64_t needs_of(const struct group_checkpoint *checkpoint)
@@ -165,7 +151,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_unfinished_record_is_counted_once_wherever_the_stream_begins),
-		cmocka_unit_test(a_dismissal_removes_only_failed_records),
 		cmocka_unit_test(only_the_new_fields_need_the_end_of_the_upgrade),
 		cmocka_unit_test(a_rewind_is_read_and_written_unchanged),
 		cmocka_unit_test(format_3_is_read_and_written_unchanged),

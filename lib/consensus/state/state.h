@@ -32,6 +32,7 @@ struct state_proposer {
 	msec wall;                       /* since 1970 */
 	msec since_rival;                /* since another history of the group may have served clients; MSEC_NEVER: none has */
 	msec now;
+	uint64_t capabilities;           /* see group_capabilities */
 };
 
 struct state;

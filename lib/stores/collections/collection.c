@@ -742,7 +742,6 @@ static const struct state_ops queue_ops = {
 static const struct state_ops map_ops = {
 	COMMON_OPS,
 	.prepare = revision_prepare,
-	.set_group = expiry_set_group,
 	.prerequisite = revision_prerequisite,
 	.older_change = revision_strip_change,
 	.items = serial_items,

@@ -18,7 +18,7 @@ void map_apply_revised(struct call *call);   /* REVISION_TRANSACTION */
 void map_apply_increment(struct call *call);
 void map_apply_exact_increment(struct call *call);
 /* Appends what a member proposes in place of a MAP_INCREMENT that could round an integer. Otherwise appends nothing. */
-void map_prepare_increment(const struct collection *self, struct bytes command, struct buffer *out);
+void map_prepare_increment(const struct collection *self, uint64_t capabilities, struct bytes command, struct buffer *out);
 
 extern command_function *const keyed_hold_commands[HOLD_OPS_END - HOLD_PUT];
 extern query_function *const keyed_queries[KEYED_REVISION + 1];

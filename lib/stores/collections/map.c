@@ -114,7 +114,7 @@ void map_apply_exact_increment(struct call *call)
  * Below level 5, the member can only judge the value in its own replica. It refuses by removing the amount, which gives the
  * result of the exact command on every version.
  */
-void map_prepare_increment(const struct collection *self, struct bytes command, struct buffer *out)
+void map_prepare_increment(const struct collection *self, uint64_t capabilities, struct bytes command, struct buffer *out)
 {
 	struct cbor in;
 
@@ -124,7 +124,7 @@ void map_prepare_increment(const struct collection *self, struct bytes command, 
 
 	if (cbor_end(&in) != OK)
 		return;
-	if (self->group.capabilities & SKILL_V0_9) {
+	if (capabilities & SKILL_V0_9) {
 		command_head(out, MAP_EXACT_INCREMENT, 2);
 		cbor_put_bytes(out, key);
 		cbor_put_bytes(out, by);

@@ -85,10 +85,10 @@ enum error revision_prepare(const void *self, const struct state_proposer *propo
 	struct cbor in;
 
 	if (((const struct collection *)self)->base_revision == 0 && command_open(&in, command) != REVISION_TRANSACTION) {
-		map_prepare_increment(self, command, out);
+		map_prepare_increment(self, proposer->capabilities, command, out);
 		return OK;
 	}
-	map_prepare_increment(self, command, &increment);
+	map_prepare_increment(self, proposer->capabilities, command, &increment);
 	command_head(out, REVISION_STAMP, 2);
 	cbor_put_uint(out, (uint64_t)msec_min(msec_max(proposer->wall, 0), PQUEUE_WALL_MAX));
 	cbor_put_bytes(out, increment.size > 0 ? buffer_bytes(&increment) : command);

@@ -253,8 +253,9 @@ static uint64_t prepare_increment(const struct state *map, uint64_t capabilities
 
 	buffer_clear(out);
 	map_increment(&sent, T("n"), T("1"));
-	map->ops->set_group(map->self, &(struct state_group){.capabilities = capabilities});
-	assert_int_equal(map->ops->prepare(map->self, &(struct state_proposer){.wall = WALL}, buffer_bytes(&sent), out), OK);
+	const struct state_proposer member = {.wall = WALL, .capabilities = capabilities};
+
+	assert_int_equal(map->ops->prepare(map->self, &member, buffer_bytes(&sent), out), OK);
 	if (out->size == 0)
 		buffer_append(out, buffer_bytes(&sent));
 	buffer_fini(&sent);

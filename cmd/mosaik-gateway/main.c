@@ -49,8 +49,9 @@ static void read_tokens(const char *path, struct token_list *out)
 	if (fault.line > 0)
 		fail(EXIT_CONFIG, "token", NULL, "token file '%s', line %zu, word %zu: %s", path, fault.line, fault.word,
 			fault.text);
-	if (stat(path, &status) == 0 && (status.st_mode & S_IROTH))
-		warn("every user can read the token file '%s'; use chmod o-r", path);
+	if (stat(path, &status) == 0 && (status.st_mode & (S_IROTH | S_IWOTH)))
+		warn("every user can %s the token file '%s'; use chmod o-rw", status.st_mode & S_IWOTH ? "change" : "read",
+			path);
 	buffer_fini_secret(&text);
 	buffer_fini_secret(&content);
 }

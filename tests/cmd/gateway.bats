@@ -146,7 +146,7 @@ load gateway
 	get 400 map/m/put -d '' -H "Authorization: Bearer $TOKEN"
 	echo "\"$TOKEN\"" >token
 	run -78 mosaik-gateway --listen ./quoted --token-file token
-	[[ $output == *'line 1, word 1: a token has no comma or quote'* ]]
+	[[ $output == *'line 1, word 1: a token has only letters, digits'* ]]
 }
 
 @test "a long token file is read whole or refused" {

@@ -7,6 +7,7 @@
 #include "core/base/text.h"
 
 #define SPACES " \t"
+#define BEARER_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/"
 
 /* Returns an empty word at the end of the line, or at a comment. */
 static struct bytes take_word(struct bytes *line)
@@ -32,30 +33,26 @@ static size_t count_different(struct bytes text)
 	return count;
 }
 
-static bool has_inner_equals_sign(struct bytes token)
+/* The b64token of RFC 6750, section 2.1. It excludes templates, URLs and permissions that lack the space before them. */
+static bool is_bearer_token(struct bytes token)
 {
-	text_take(&token, "=");
+	text_span(&token, BEARER_CHARACTERS);
 	text_span(&token, "=");
-	return token.size > 0;
+	return token.size == 0;
 }
 
 static const char *problem_of_token(const struct token_list *list, struct bytes token)
 {
-	bool is_valid = token.size >= TOKEN_SIZE_MIN && token.size <= TOKEN_SIZE_MAX;
-
-	for (size_t i = 0; i < token.size; i++)
-		is_valid &= token.data[i] > ' ' && token.data[i] <= '~';
 	/* A long permission on a line of its own would be a guessable token that allows everything. */
 	if (!problem_of_permission(token))
 		return "a permission must follow its token, on the same line";
-	if (!is_valid)
-		return "a token has 32 to 4096 ASCII characters without spaces, such as the output of 'openssl rand -hex 32'";
+	if (token.size < TOKEN_SIZE_MIN || token.size > TOKEN_SIZE_MAX)
+		return "a token has 32 to 4096 characters, such as the output of 'openssl rand -hex 32'";
 	if (count_different(token) < TOKEN_DIFFERENT_MIN)
 		return "a token has at least 8 different characters; start a comment with #";
-	if (text_has(token, ',') || text_has(token, '"') || text_has(token, '\''))
-		return "a token has no comma or quote; separate the words of a line with spaces";
-	if (has_inner_equals_sign(token))
-		return "a token has = only at its end; write it without NAME=";
+	if (!is_bearer_token(token))
+		return "a token has only letters, digits and -._~+/, and = at its end; write no quote or NAME=, and no comma "
+		       "or colon before a permission";
 	if (token_list_find(list, token))
 		return "an earlier line has the same token";
 	return list->count == TOKEN_COUNT_MAX ? "a file has at most 1024 tokens" : NULL;

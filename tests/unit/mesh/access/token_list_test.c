@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #define ONE "abcdefg1111111111111111111111111"
-#define TWO "abcdefg222222222#2222222222222222"
+#define TWO "abcdefg222222222-._~222222222222"
 #define THREE "abcdefg+/333333333333333333333=="
 
 static void a_token_has_the_permissions_of_its_line(void **state)
@@ -52,6 +52,9 @@ static void a_fault_names_its_line_and_word(void **state)
 		{ONE ",read:map/conf", "comma", 1, 1},
 		{"\"" ONE "\"", "quote", 1, 1},
 		{"'" ONE "' metrics", "quote", 1, 1},
+		{ONE ":read:map/conf", "colon", 1, 1},
+		{"${GATEWAY_ADMIN_TOKEN_FROM_THE_VAULT}", "only letters", 1, 1},
+		{ONE "\n;" TWO, "only letters", 2, 1},
 		{"TOKEN=" ONE, "NAME=", 1, 1},
 		{"TOKEN=" THREE, "NAME=", 1, 1},
 		{ONE " read:map/a, read:map/b", "comma", 1, 2},

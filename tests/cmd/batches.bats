@@ -68,6 +68,16 @@ has_failed() { [ "$(failed | jq -c "$1" | tr -d '\n')" = "$2" ]; } # FILTER RESU
 	for_kinds check stream queue
 }
 
+@test "status 0 does not acknowledge a batch that the command has not read" {
+	check() {
+		offer a b
+		background "${worker[@]}" --batch 2 --batch-wait 1h --attempts 2 -- sh -c 'echo "$MOSAIK_KEY"' 2>err
+		eventually has_failed .status 6565
+		grep -q 'did not read its whole batch' err
+	}
+	for_kinds check stream queue
+}
+
 @test "a batch that is not full starts after --batch-wait, or at once without it" {
 	starts() {
 		offer a b c

@@ -124,8 +124,8 @@ bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_
 	if (!has_ended(slot, stop_at, end))
 		return false;
 	if (slot->command->style->batch.size > 0 && end->status == 0 && !end->lease_was_over &&
-		end->reading == CHILD_READ_PART) {
-		slot->refusal = "the command read only a part of its batch";
+		end->reading != CHILD_READ_ALL) {
+		slot->refusal = "the command did not read its whole batch";
 		end->status = EXIT_DATA;
 	}
 	return true;

@@ -25,7 +25,7 @@ create_varied() { # NUMBER
 	((n % 10)) || options+=(--lan) # a sole voter, because such a group cannot keep a leader on a loaded host
 	((n % 5 != 1)) || options+=(--wan)
 	case $kind in
-	stream) options+=(--keep "${n}d" --attempts "$n") edit=(--keep "${n}G" --attempts 2) ;;
+	stream) options+=(--keep "${n}d" --attempts "$n") edit=(--keep "${n}G" --attempts 2 --force) ;;
 	pqueue) options+=(--capacity "$n" -T i64:str:json) edit=(--capacity none --quota "${n}M") ;;
 	map) options+=(--quota 1M -T str:u64) edit=(--quota none) ;;
 	*) options+=(--quota "${n}M") edit=(--quota "${n}G") ;;

@@ -90,7 +90,8 @@ load pool
 	mosaik map put conf k v
 	host=$(column conf hosts)
 	mosaik map create later # every host founds it, so each has stored that the earlier record is committed
-	for each in h1 h2 h3; do crash "$each"; done
+	stop "$host" # after a crash, a local read may lack the last writes
+	for each in h1 h2 h3; do [ "$each" = "$host" ] || crash "$each"; done
 	start "$host" --expect 3
 	is_read_locally() { [ "$(mosaik map get conf k -L)" = v ]; }
 	eventually is_read_locally

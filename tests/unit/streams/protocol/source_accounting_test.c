@@ -131,6 +131,7 @@ static void intro_comes_first_and_describes_the_consumer(void **state)
 	assert_true(intro.uptime == 700 && intro.record_max == 1000 && intro.wants_stamps && intro.runs_commands);
 	assert_true(intro.label.size == 4 && intro.run == 0 && intro.next == 0);
 	sent(&a, link, STREAM_SINCE);
+	sent(&a, link, STREAM_WORK);
 	sent(&a, link, STREAM_JOIN);
 	assert_int_equal(give(&a, link, stream_wire_placed(0, RUN(1), 0)), ERROR_MALFORMED); /* SESSION is missing */
 	alone_free(&a);
@@ -341,8 +342,7 @@ static void a_member_runs_no_command_twice_after_a_restart(void **state)
 	consumer_fail(a.streams, old, 4, &(struct member_failure){.failure = WORK_FAILURE(3)}, &a.out);
 	consumer_done(a.streams, old, 3, TASK_NOT_STARTED, &a.out);
 	consumer_ask(a.streams, old, &a.out);
-	assert_int_equal(sent(&a, link, STREAM_STATUS).status, 3);
-	sent_done(&a, link, 4, TASK_FAILED);
+	assert_int_equal(sent(&a, link, STREAM_FAILED).failed.failure.status, 3);
 	sent_done(&a, link, 3, TASK_NOT_STARTED);
 	sent(&a, link, STREAM_ASK);
 	alone_free(&a);

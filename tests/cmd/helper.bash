@@ -92,6 +92,7 @@ network_hash() { mosaik-catalog -q -n "${1:-$MOSAIK_NETWORK}" --no-local me | cu
 # use_sample_network SECRET: joins the network of a stored sample, and waits until no other test is in it. A node's Unix socket is
 # named after the secret and its key, so two tests that run one sample would reach each other's nodes.
 use_sample_network() {
+	unset MOSAIK_NETWORK_FILE
 	export MOSAIK_NETWORK=$1
 	exec {sample_lock}>"${TEST_PORTS:-$BATS_RUN_TMPDIR}/network.$1"
 	flock "$sample_lock"

@@ -142,6 +142,51 @@ is_not_served() { grep "map 'conf' is not served here, because it was recovered 
 	run ! mosaik map put conf k lost -W 1
 }
 
+# has_kept HOST KEY: the copy of conf that the host has set aside has this key.
+has_kept() {
+	eventually grep "renamed to '.*kept-" "$1.err"
+	for host in h1 h2 h3; do crash "$host" 2>/dev/null || :; done
+	kept=$(cd "$1" && echo kept-*-1)
+	mkdir rescue
+	cp "$1/bootstrap.key" rescue
+	cp -a "$1/$kept" "rescue/${kept:5:64}"
+	mosaik map recover conf --data rescue --from-survivors
+	start rescue
+	mosaik map has conf "$2" -w "$(scaled 20)"
+}
+
+@test "a forced destroy that a recovered store has missed does not delete its later writes" {
+	three
+	mosaik map create conf
+	mosaik map put conf k old
+	eventually mosaik status
+	stop h1
+	mosaik map destroy conf --force -w "$(scaled 60)"
+	for host in h2 h3; do stop "$host"; done
+	mosaik node recover --data h1 --from-survivors
+	start h1 --expect 3
+	mosaik map put conf later v -w "$(scaled 20)"
+	start h2 --expect 3
+	has_kept h1 later
+}
+
+@test "a forced destroy of a recovered store does not delete the writes of the hosts that were lost" {
+	three
+	mosaik map create conf
+	mosaik map put conf k old
+	eventually mosaik status
+	stop h1
+	mosaik map put conf unseen v -w "$(scaled 20)"
+	for host in h2 h3; do stop "$host"; done
+	mosaik node recover --data h1 --from-survivors
+	start h1 --expect 3
+	for host in h2 h3; do eventually mosaik node remove "$host"; done
+	mosaik map destroy conf --force -w "$(scaled 60)"
+	run ! compgen -G 'h1/kept-*'
+	start h2 --expect 3
+	has_kept h2 unseen
+}
+
 @test "destroy without --force keeps the copy of an absent host only if that has data" {
 	three
 	mosaik map create used

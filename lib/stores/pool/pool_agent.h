@@ -53,6 +53,7 @@ struct pool_copy {
 	struct pool_disk_task disk;
 	struct pool_voters voters; /* when it was closed */
 	enum replica_content content; /* likewise */
+	struct pool_last_seen last_seen;
 	enum pool_destruction destruction; /* from COPY_CLOSING on */
 	enum pool_erasure erasure; /* likewise */
 	struct pool_commit commit; /* the highest that its record has had */

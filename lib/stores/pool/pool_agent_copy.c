@@ -260,6 +260,7 @@ void pool_agent_delete_copy(struct pool_agent *agent, struct pool_copy *copy, co
 		return;
 	copy->placement.is_founder &= !input->status.has_history;
 	copy->phase = COPY_CLOSING;
-	copy->destruction = pool_agent_find_tombstone(agent, record->generation).destruction;
+	copy->destruction = pool_trust_destruction(input->record,
+		pool_agent_find_tombstone(agent, record->generation).destruction, &copy->last_seen);
 	agent->ops->announce_destroyed(agent->driver, record->generation, record);
 }

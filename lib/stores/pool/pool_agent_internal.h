@@ -67,7 +67,9 @@ static inline bool awaits_read_to_found(const struct pool_agent *agent, const st
 
 static inline struct tombstone tombstone_of(const struct pool_record *record)
 {
-	return (struct tombstone){record->generation, record->changed_at, record->destruction};
+	/* The hosts of the history before a recovery may return with writes that nothing else has. */
+	return (struct tombstone){record->generation, record->changed_at,
+		id_is_zero(&record->heir) ? record->destruction : DESTRUCTION_OF_UNUSED};
 }
 
 /* ---- pool_agent_store.c ---- */

@@ -260,8 +260,10 @@ static void act_on_copy(struct agent_pass *pass, enum pool_action action, struct
 	struct pool_agent *agent = pass->agent;
 	const struct pool_record *any = input->record ? input->record : input->stored;
 
-	if (copy && copy->phase == COPY_OPEN)
+	if (copy && copy->phase == COPY_OPEN) {
+		copy->last_seen = (struct pool_last_seen){input->status.history, input->status.leads};
 		watch_maturity(pass, copy, input->maturity);
+	}
 	if (action == ACTION_GIVE_UP)
 		refuse_store(pass, any->generation);
 	if (action == ACTION_DELETE)

@@ -45,7 +45,7 @@ struct pool_spec {
 
 enum pool_phase { POOL_FOUNDING, POOL_LIVE, POOL_CHECKING, POOL_DESTROYING };
 
-/* A record or tombstone of 0.7 counts as forced. */
+/* Only a forced one deletes a copy with data. A record or tombstone without the field counts as forced. */
 enum pool_destruction { DESTRUCTION_FORCED, DESTRUCTION_OF_UNUSED };
 
 enum pool_host_state {

@@ -20,8 +20,11 @@ static enum pool_action step_destroyed(const struct step_input *input, struct po
 		return ACTION_DELETE;
 	if (!input->record)
 		return ACTION_KEEP;
-	if (next->phase != POOL_DESTROYING) /* the registry was rolled back */
-		return set_phase(input, POOL_DESTROYING, next);
+	if (next->phase != POOL_DESTROYING) { /* the registry was rolled back, so the store may have continued */
+		(void)set_phase(input, POOL_DESTROYING, next);
+		next->destruction = DESTRUCTION_OF_UNUSED;
+		return ACTION_WRITE;
+	}
 	size_t own = pool_record_find(next, &input->self->peer);
 	enum pool_action action = ACTION_KEEP;
 

@@ -1,6 +1,8 @@
 /* pool_trust.c - see pool_trust.h. */
 #include "stores/pool/pool_trust.h"
 
+#include "consensus/lineage/lineage_id.h"
+
 static_assert(POOL_HOSTS_MAX <= HEIR_HOSTS_MAX, "an heir must hold the hosts of a record");
 
 void pool_trust_note_commit(struct pool_commit *known, const struct pool_record *record)
@@ -52,6 +54,21 @@ struct id pool_trust_own_history(const struct pool_record *record, const struct 
 	size_t own = pool_record_find(record, peer);
 
 	return own < record->hosts && record->host[own].state != POOL_HOST_JOINING ? record->history : (struct id){{0}};
+}
+
+enum pool_destruction pool_trust_destruction(const struct pool_record *record, enum pool_destruction of_tombstone,
+	const struct pool_last_seen *copy)
+{
+	if (record && record->phase == POOL_DESTROYING) {
+		bool is_other = !id_is_zero(&record->history) && !id_is_zero(&copy->history) &&
+			!id_equal(&record->history, &copy->history);
+
+		return is_other ? DESTRUCTION_OF_UNUSED : record->destruction;
+	}
+	/* A host that has only missed the destruction finds no quorum, so it cannot lead. */
+	bool has_continued = record && (copy->leads || !id_is_zero(&record->heir));
+
+	return has_continued || lineage_id_is_recovered(&copy->history) ? DESTRUCTION_OF_UNUSED : of_tombstone;
 }
 
 bool pool_trust_must_keep(enum pool_destruction destruction, enum replica_content content)

@@ -32,6 +32,19 @@ bool pool_trust_may_finalize(const struct step_input *input); /* its leader can 
  * rolled back to before an adoption has such a directory. The target of a move always starts empty.
  */
 struct id pool_trust_own_history(const struct pool_record *record, const struct id *peer);
+
+/* What a copy was when it was last open. All zero: it has not been open in this run. */
+struct pool_last_seen {
+	struct id history;
+	bool leads;
+};
+
+/*
+ * --force covers only the history that its user could see. Returns the destruction that applies to a copy, which is not forced
+ * if the copy may have confirmed writes apart from that history. record: of our registry, or NULL.
+ */
+enum pool_destruction pool_trust_destruction(const struct pool_record *record, enum pool_destruction of_tombstone,
+	const struct pool_last_seen *copy);
 /* Whether the copy of a destroyed store must be set aside instead of deleted. */
 bool pool_trust_must_keep(enum pool_destruction destruction, enum replica_content content);
 

@@ -410,6 +410,23 @@ static void only_a_forced_destroy_deletes_a_copy_with_data(void **unused)
 	}
 }
 
+static void force_covers_only_the_history_that_was_destroyed(void **unused)
+{
+	const struct pool_last_seen follower = {{{1}}, false}, leader = {{{1}}, true}, other = {{{2}}, false};
+	const struct pool_last_seen recovered = {lineage_id_fork(&other.history, &(struct lineage_point){.position = 1}), false};
+	struct pool_record record = record_of(3);
+
+	(void)unused;
+	record.history = leader.history;
+	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_FORCED, &follower), DESTRUCTION_FORCED);
+	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_FORCED, &leader), DESTRUCTION_OF_UNUSED);
+	assert_int_equal(pool_trust_destruction(NULL, DESTRUCTION_FORCED, &leader), DESTRUCTION_FORCED);
+	assert_int_equal(pool_trust_destruction(NULL, DESTRUCTION_FORCED, &recovered), DESTRUCTION_OF_UNUSED);
+	record.phase = POOL_DESTROYING;
+	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_OF_UNUSED, &leader), DESTRUCTION_FORCED);
+	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_FORCED, &other), DESTRUCTION_OF_UNUSED);
+}
+
 static void a_note_closes_a_copy_and_deletes_nothing(void **unused)
 {
 	const struct pool_record record = record_of(3);
@@ -675,6 +692,7 @@ int main(void)
 		cmocka_unit_test(only_a_listed_leader_of_the_only_history_finds_a_store_unused),
 		cmocka_unit_test(a_tombstone_records_that_the_store_was_unused),
 		cmocka_unit_test(only_a_forced_destroy_deletes_a_copy_with_data),
+		cmocka_unit_test(force_covers_only_the_history_that_was_destroyed),
 		cmocka_unit_test(a_note_closes_a_copy_and_deletes_nothing),
 		cmocka_unit_test(after_missed_tombstones_only_adopt_registers_a_copy),
 		cmocka_unit_test(missed_tombstones_do_not_affect_a_listed_copy),

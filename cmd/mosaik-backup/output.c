@@ -160,11 +160,22 @@ int backup_output_write(struct backup_output *output, struct remote *remote, str
 	return status;
 }
 
+bool backup_output_has_earlier(const struct backup_output *output)
+{
+	char partial[sizeof output->name + sizeof PARTIAL];
+
+	snprintf(partial, sizeof partial, "%s" PARTIAL, output->name);
+	return output->fd >= 0 &&
+		(faccessat(output->directory, output->name, F_OK, 0) == 0 ||
+			faccessat(output->directory, partial, F_OK, 0) == 0);
+}
+
 /* Returns whether `saved` can take the place of the mapped backup. */
 static bool supersedes(const struct backup_output *output, const struct backup *saved, struct backup_pager *mapping)
 {
 	static const char *const reasons[] = {[BACKUP_LOSS_MISSING] = "is missing from the new backup",
 		[BACKUP_LOSS_OTHER_HISTORY] = "now has another history, as after it was deployed again or recovered",
+		[BACKUP_LOSS_ROLLED_BACK] = "was rolled back and has lost writes; 'mosaik status' shows how to resolve that",
 		[BACKUP_LOSS_EARLIER_VERSION] = "is now at an earlier version"};
 	struct backup earlier = {0};
 	enum error error = backup_open(mapping->file, mapping, &earlier);

@@ -11,6 +11,7 @@ struct backup_output;
 
 /* path: "-" is stdout; borrowed. If it cannot be used, or is a file but no backup, prints an error and exits. */
 struct backup_output *backup_output_open(const char *path);
+bool backup_output_has_earlier(const struct backup_output *output); /* FILE or FILE.partial exists */
 /* Writes and clears *data. remote: a link to keep alive meanwhile, or NULL. This and the next two return the exit status. */
 int backup_output_write(struct backup_output *output, struct remote *remote, struct buffer *data);
 /* Compares the stores that were saved with the backup that would be replaced, and reports each one that would be lost. */

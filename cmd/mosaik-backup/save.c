@@ -271,6 +271,16 @@ static int save_stores(struct saver *saver, const struct texts *names, struct li
 	return status == EXIT_YES && saver->has_conflict ? EXIT_DATA : status;
 }
 
+/* Returns the exit status. The nodes are asked last, so that they also report a rollback during the backup. */
+static int compare_with_earlier(struct saver *saver)
+{
+	if (!backup_output_has_earlier(saver->output))
+		return EXIT_YES;
+	int status = stores_mark_rolled_back(saver->settings, &saver->saved);
+
+	return status == EXIT_YES ? backup_output_compare(saver->output, &saver->saved) : status;
+}
+
 /* Returns the NAME of KIND:NAME, or else the whole operand. */
 static const char *without_kind(const char *operand)
 {
@@ -305,7 +315,7 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 		backup_write_end(&saver.writer);
 		saver.output_status = backup_output_write(saver.output, NULL, &saver.writer.output);
 		if (saver.output_status == EXIT_YES && status == EXIT_YES && !settings->force)
-			status = backup_output_compare(saver.output, &saver.saved);
+			status = compare_with_earlier(&saver);
 		if (saver.output_status == EXIT_YES)
 			saver.output_status = backup_output_commit(saver.output, status != EXIT_YES);
 		if (saver.output_status == EXIT_YES && status == EXIT_YES)

@@ -271,6 +271,18 @@ static void add_new_stores(struct catalog_client *client, struct listed_stores *
 	memory_free(listed.store);
 }
 
+/* Returns the reports of all daemons and replicas. The caller closes the view. */
+static struct network_view ask_servers(struct catalog_client *client, uint64_t parts)
+{
+	struct network_view view = view_open(client, parts);
+
+	CATALOG_EACH (peer, catalog_client_catalog(client))
+		if (known_is_daemon(&peer->entry->card) || peer->entry->card.groups.count > 0)
+			(void)survey_want(view.survey, &peer->entry->card.peer);
+	view_ask(&view, SURVEY_TIMEOUT);
+	return view;
+}
+
 int stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores)
 {
 	struct catalog_client client = {.common = settings->common};
@@ -287,12 +299,8 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 		found++;
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
-		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES | REPORT_OF_ABSENT);
+		struct network_view view = ask_servers(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES | REPORT_OF_ABSENT);
 
-		CATALOG_EACH (peer, catalog_client_catalog(&client))
-			if (known_is_daemon(&peer->entry->card) || peer->entry->card.groups.count > 0)
-				(void)survey_want(view.survey, &peer->entry->card.peer);
-		view_ask(&view, SURVEY_TIMEOUT);
 		add_new_stores(&client, stores); /* a store that has just been opened is no longer reported as a fault */
 		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
 			found += report_if_missing(stores, &at.from->peer, fault_read(&at.item));
@@ -305,6 +313,31 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 		return found > 0 ? EXIT_UNAVAILABLE : EXIT_YES;
 	report(status == EXIT_DEADLINE ? "deadline" : "no-answer", NULL,
 		"the backup may lack stores, because the search of network '%s' did not finish", settings->common.network_text);
+	return status;
+}
+
+int stores_mark_rolled_back(const struct backup_settings *settings, struct backup *saved)
+{
+	struct catalog_client client = {.common = settings->common};
+	int status;
+
+	catalog_client_open(&client);
+	if (catalog_client_fetch(&client)) {
+		struct network_view view = ask_servers(&client, REPORT_OF_ABSENT);
+
+		for (size_t i = 0; i < saved->count; i++) {
+			const struct overview_absent *absent = id_table_get(&view.overview.absent, &saved->store[i].id);
+
+			saved->store[i].is_rolled_back = absent && absent->fate == FATE_REPLACED &&
+				absent->cause == ABSENCE_ROLLBACK;
+		}
+		view_close(&view);
+	}
+	status = catalog_client_close(&client, EXIT_YES);
+	if (status != EXIT_YES)
+		report(status == EXIT_DEADLINE ? "deadline" : "no-answer", NULL,
+			"cannot check whether a store has lost writes, because the search of network '%s' did not finish",
+			settings->common.network_text);
 	return status;
 }
 

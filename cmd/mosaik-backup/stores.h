@@ -29,6 +29,8 @@ bool stores_have(const struct listed_stores *stores, const char *operand);
  * Returns the exit status.
  */
 int stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores);
+/* Asks the nodes, and sets is_rolled_back in each saved store. Prints an error if that fails, and returns the exit status. */
+int stores_mark_rolled_back(const struct backup_settings *settings, struct backup *saved);
 
 /* Returns the fingerprint of a key file, or zero for NULL. If the file is unusable, prints an error and exits. */
 struct id store_key_fingerprint(const struct backup_settings *settings, const char *path);

@@ -167,6 +167,35 @@ stop_stream() { kill "$pid" && status_of "$pid"; }
 	eventually status_has "has archived the records"
 }
 
+@test "a backup is not replaced by a rolled-back store that has passed the saved version" {
+	serve() { ready mosaik-bootstrap --data d --serve 'map m --lan --expect 1' >/dev/null 2>>serve.err; }
+	put() { for key; do mosaik-map put m "$key" 1 -w "$(scaled 60)"; done; }
+	restart() { kill "$pid" && status_of "$pid" && "$@" && serve; }
+	roll() { rm -r d && mv copy d; }
+	ready mosaik-bootstrap --data witness >/dev/null 2>witness.err
+	serve
+	put first
+	eventually mosaik-status m
+	restart cp -a d copy
+	put paid{1..3}
+	eventually mosaik-status m
+	mosaik-backup save saved m
+	cp saved good
+	restart roll
+	put later{1..5}
+	eventually status_has "map 'm' has lost writes"
+	run -65 mosaik-backup save saved
+	[[ $output == *"error[would-lose]: map 'm'"*"was rolled back"* ]]
+	run -65 mosaik-backup save saved m
+	cmp saved good
+	[ "$(mosaik-backup list saved.partial -o entries)" = 6 ]
+	mosaik-backup save --force good m
+	mosaik-node dismiss m
+	eventually mosaik-backup save saved m
+	[ "$(mosaik-backup list saved -o entries)" = 6 ]
+	[ ! -e saved.partial ]
+}
+
 serve_map() { # N...
 	local n
 	for n; do

@@ -37,6 +37,7 @@ struct backup_store {
 	struct id id;           /* of its group */
 	struct id key;          /* backup_key_fingerprint of its key; zero: it has no key file */
 	struct id history;      /* the lineage of its group; zero: unknown */
+	bool is_rolled_back;    /* not stored: a node reports that it has lost writes (node/known_stores.h) */
 
 	/* Set by the reader. */
 	uint64_t entries;       /* without the items for leases and TTLs; 0 for a stream */

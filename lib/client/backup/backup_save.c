@@ -55,5 +55,7 @@ enum backup_loss backup_save_loss(const struct backup_store *earlier, const stru
 		return has_same_name(next, earlier) ? BACKUP_LOSS_OTHER_HISTORY : BACKUP_LOSS_MISSING;
 	if (!id_is_zero(&earlier->history) && !id_equal(&earlier->history, &store->history))
 		return BACKUP_LOSS_OTHER_HISTORY;
+	if (store->is_rolled_back) /* its versions repeat, so a later one proves nothing */
+		return BACKUP_LOSS_ROLLED_BACK;
 	return store->version < earlier->version ? BACKUP_LOSS_EARLIER_VERSION : BACKUP_LOSS_NONE;
 }

@@ -29,7 +29,13 @@ bool backup_save_ask(const struct backup_save *save, struct buffer *query);
 /* Passes the answer to the writer. wall: msec since 1970. version: the answer's position. */
 enum backup_save_step backup_save_answer(struct backup_save *save, uint64_t wall, uint64_t version, struct bytes answer);
 
-enum backup_loss { BACKUP_LOSS_NONE, BACKUP_LOSS_MISSING, BACKUP_LOSS_OTHER_HISTORY, BACKUP_LOSS_EARLIER_VERSION };
+enum backup_loss {
+	BACKUP_LOSS_NONE,
+	BACKUP_LOSS_MISSING,
+	BACKUP_LOSS_OTHER_HISTORY,
+	BACKUP_LOSS_ROLLED_BACK,
+	BACKUP_LOSS_EARLIER_VERSION
+};
 
 /* Returns why the backup `next` is no substitute for a store of an earlier backup. Only the headers are compared. */
 enum backup_loss backup_save_loss(const struct backup_store *earlier, const struct backup *next);

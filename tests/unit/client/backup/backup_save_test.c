@@ -244,6 +244,9 @@ static void a_store_is_superseded_only_by_a_continuation_of_its_history(void **s
 	store.version = 4;
 	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_EARLIER_VERSION);
 	store.version = 6;
+	store.is_rolled_back = true;
+	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_ROLLED_BACK);
+	store.is_rolled_back = false;
 	store.history.byte[0] = 8;
 	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_OTHER_HISTORY);
 	earlier.history = (struct id){0};

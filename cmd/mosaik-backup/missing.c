@@ -37,7 +37,8 @@ static int create_store(const struct common *common, const struct backup_store *
 	return status;
 }
 
-int missing_create(const struct backup_settings *settings, const struct backup_request *request, struct id_table *created)
+int missing_create(const struct backup_settings *settings, const struct backup_request *request, struct id_table *created,
+	struct id_table *failed)
 {
 	struct backup_settings at_once = *settings;
 	int status = EXIT_YES;
@@ -58,8 +59,7 @@ int missing_create(const struct backup_settings *settings, const struct backup_r
 			continue;
 		int result = create_store(&settings->common, saved, name);
 
-		if (result == EXIT_YES)
-			id_table_put(created, &saved->id, created);
+		id_table_put(result == EXIT_YES ? created : failed, &saved->id, created);
 		status = stores_worse(status, result);
 	}
 	memory_free(listed.store);

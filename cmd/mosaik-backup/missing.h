@@ -5,7 +5,8 @@
 #include "cmd/mosaik-backup/stores.h"
 #include "core/base/table.h"
 
-/* Adds the saved id of each new store to *created. Prints an error for each failure, and returns the exit status. */
-int missing_create(const struct backup_settings *settings, const struct backup_request *request, struct id_table *created);
+/* Adds the saved id of each missing store to *created or *failed. Prints an error for each failure. Returns the exit status. */
+int missing_create(const struct backup_settings *settings, const struct backup_request *request, struct id_table *created,
+	struct id_table *failed);
 
 #endif

@@ -28,6 +28,7 @@ struct job {
 	struct backup_request request;
 	struct listed_stores listed;
 	struct id_table created; /* the saved ids of the stores that --create has made */
+	struct id_table uncreated; /* likewise, of those that it has failed to make */
 	int settings_status; /* EXIT_DEADLINE: one of those may lack its saved settings */
 	uint64_t unmeasured; /* see disks_have_room */
 	bool has_full_disk;    /* on a replica of one of the stores */
@@ -418,6 +419,11 @@ static int restore_store(struct job *job, const struct backup_store *original)
 	if (match == MATCH_SKIPPED)
 		return EXIT_YES;
 	snprintf(renamed.name, sizeof renamed.name, "%s", backup_target_name(&job->request, original));
+	if (match == MATCH_UNSERVED && id_table_get(&job->uncreated, &saved->id)) {
+		report("not-restored", NULL, "%s '%s' is not restored, because it could not be created",
+			backup_kind_name(saved->shape.kind), renamed.name);
+		return EXIT_UNAVAILABLE;
+	}
 	if (match == MATCH_FOUND)
 		status = fill_target(job, saved, target);
 	else
@@ -458,12 +464,13 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 	check_names(&job.request, path);
 	backup_input_detach(&input, &job.request);
 	if (settings->creates)
-		status = missing_create(settings, &job.request, &job.created);
+		status = missing_create(settings, &job.request, &job.created, &job.uncreated);
 	find_targets(&job, path);
 	for (size_t i = 0; i < input.backup.count; i++)
 		status = worse(status, restore_store(&job, &input.backup.store[i]));
 	status = worse(status, job.settings_status);
 	id_table_fini(&job.created);
+	id_table_fini(&job.uncreated);
 	memory_free(keys);
 	memory_free(job.listed.store);
 	backup_input_close(&input);

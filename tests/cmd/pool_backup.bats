@@ -65,7 +65,8 @@ create_varied() { # NUMBER
 	start h1
 	mosaik stream create -q orders --attempts 9
 	run -69 mosaik backup restore all.mosaik --all --create
-	[[ $output = *"error[no-hosts]"*"error[not-restored]: map 'conf'"* ]]
+	[[ $output = *"error[no-hosts]"*"error[not-restored]: map 'conf' is not restored, because it could not be created"* ]]
+	[[ $output != *"is not served"* && $output != *"is unchanged"* ]]
 	[[ $output = *"stream 'orders' existed, so it keeps its own settings"*"'mosaik stream edit orders --keep 7d --attempts 2'"* ]]
 	[ "$(mosaik stream info orders -o attempts)" = 9 ]
 	run -69 mosaik map info conf

@@ -15,6 +15,16 @@ bool verb_is_increment(const struct verb *verb)
 	return verb->other == verb_encode_increment;
 }
 
+/* See stores/values/sum.h. */
+static bool accepts_amount(enum type type, const char *amount)
+{
+	struct buffer stored = {0};
+	bool accepts = type == TYPE_F64 || type == TYPE_JSON || type_from_text(TYPE_I64, bytes_of_text(amount), &stored) == OK;
+
+	buffer_fini(&stored);
+	return accepts;
+}
+
 void verb_explain_increment(struct verb_call *call, const struct result *result)
 {
 	enum type type = call->shape->type[PART_VALUE];
@@ -27,8 +37,11 @@ void verb_explain_increment(struct verb_call *call, const struct result *result)
 		buffer_append(&text, bytes_of_text(result->left_out ? "..." : "0"));
 	values_quote(buffer_bytes(&text), shown);
 	values_quote(bytes_of_text(amount_of(call)), by);
-	snprintf(call->problem, sizeof call->problem, "'%s' and '%s' do not add up to a number of type %s", shown, by,
-		type_name(type));
+	if (accepts_amount(type, amount_of(call)))
+		snprintf(call->problem, sizeof call->problem, "'%s' and '%s' do not add up to a number of type %s", shown, by,
+			type_name(type));
+	else
+		snprintf(call->problem, sizeof call->problem, "the amount '%s' is not an integer in the range of i64", by);
 	buffer_fini(&text);
 }
 

@@ -63,7 +63,8 @@ bool sum_add(enum type type, const struct bytes *before, struct bytes by, struct
 	return type_from_text(type, bytes_of_text(sum), out) == OK;
 }
 
-static bool is_large_integer(struct bytes text)
+/* Whether the text is an integer, without fraction or exponent, whose magnitude exceeds `bound`. */
+static bool is_integer_above(struct bytes text, uint64_t bound)
 {
 	uint64_t magnitude;
 
@@ -71,14 +72,29 @@ static bool is_large_integer(struct bytes text)
 		(void)text_skip(&text, "-");
 	struct bytes digits = text_span(&text, TEXT_DIGITS);
 
-	return digits.size > 0 && text.size == 0 && !text_number(digits, EXACT_MAX, &magnitude);
+	return digits.size > 0 && text.size == 0 && !text_number(digits, bound, &magnitude);
+}
+
+static bool is_large_number(struct bytes text)
+{
+	struct buffer stored = {0};
+	double number = type_from_text(TYPE_F64, text, &stored) == OK ? type_get_f64(stored.data) : 0;
+
+	buffer_fini(&stored);
+	return number > (double)EXACT_MAX || number < -(double)EXACT_MAX;
+}
+
+/* Whether `term` is an integer that may lose digits if it is added to `other` as a double. */
+static bool may_lose_digits(struct bytes term, struct bytes other)
+{
+	return is_integer_above(term, is_large_number(other) ? 0 : EXACT_MAX);
 }
 
 bool sum_rounds_integer(enum type type, const struct bytes *before, struct bytes by)
 {
 	struct bytes first = before ? *before : bytes_of_text("0");
 	struct terms terms = {{0}, {0}};
-	bool rounds = type == TYPE_JSON && (is_large_integer(first) || is_large_integer(by)) &&
+	bool rounds = type == TYPE_JSON && (may_lose_digits(first, by) || may_lose_digits(by, first)) &&
 		!read_terms(&terms, TYPE_I64, first, by);
 
 	buffer_fini(&terms.first);

@@ -14,7 +14,7 @@
  * Returns false, and appends nothing, if either is no number, or if the type cannot hold the sum.
  */
 bool sum_add(enum type type, const struct bytes *before, struct bytes by, struct buffer *out);
-/* Whether sum_add would add a JSON integer as a double although its magnitude is 2^53 or more, so that it may lose digits. */
+/* Whether sum_add would add a nonzero JSON integer as a double although either term has a magnitude of 2^53 or more. */
 bool sum_rounds_integer(enum type type, const struct bytes *before, struct bytes by);
 
 #endif

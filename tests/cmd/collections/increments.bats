@@ -35,6 +35,8 @@ version_after() { "$@" --print-version | tail -n 1; }
 	replicas map m a -- -T str:json --data map
 	gateway g
 	run -65 mosaik-map incr m large
+	mosaik-map put m exponent 1e19
+	run -65 mosaik-map incr m exponent
 	run -65 mosaik-map incr m small --by 10000000000000000001
 	post 400 map/m/incr '{"key":"large"}' '*"error":"value"*'
 	post 400 map/m/incr '{"key":"small","by":10000000000000000001}' '*"error":"value"*'

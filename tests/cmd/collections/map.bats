@@ -182,6 +182,8 @@ load ../collections
 	run -65 mosaik-map incr m n --by -51
 	[ "$output" = "mosaik-map: error[value]: '50' and '-51' do not add up to a number of type u64" ]
 	run -65 mosaik-map incr m n --by 1.5
+	run -65 mosaik-map incr m n --by 9223372036854775808
+	[[ $output == *"error[value]: the amount '9223372036854775808' is not an integer in the range of i64" ]]
 	run -64 mosaik-map incr m
 	run -0 mosaik-map get m n
 	[ "$output" = 50 ]

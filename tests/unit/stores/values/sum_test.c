@@ -73,8 +73,12 @@ static void only_large_json_integers_that_add_as_doubles_are_rounded(void **unus
 		{"0.5", "-9007199254740992", true},
 		{"9007199254740991", "0.5", false},
 		{"9223372036854775806", "1", false},
-		{"1e19", "1", false},
-		{"10000000000000000000.5", "1", false},
+		{"1e19", "1", true},
+		{"1", "-1e19", true},
+		{"10000000000000000000.5", "1", true},
+		{"1e15", "1", false},
+		{"1e19", "1e19", false},
+		{"0", "1e19", false},
 	};
 
 	(void)unused;

@@ -413,7 +413,8 @@ static void only_a_forced_destroy_deletes_a_copy_with_data(void **unused)
 static void force_covers_only_the_history_that_was_destroyed(void **unused)
 {
 	const struct pool_last_seen follower = {{{1}}, false}, leader = {{{1}}, true}, other = {{{2}}, false};
-	const struct pool_last_seen recovered = {lineage_id_fork(&other.history, &(struct lineage_point){.position = 1}), false};
+	const struct pool_last_seen recovered = {lineage_id_fork(&other.history, &(struct lineage_point){.position = 1}),
+		false};
 	struct pool_record record = record_of(3);
 
 	(void)unused;

@@ -10,7 +10,7 @@
 static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", NULL, "try this store key; repeatable"},
 	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "restore every store of the backup"},
-	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "replace a FILE, or with --all a store, that has other data"},
+	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "replace other data in FILE, or in --all stores"},
 	{0, "into", OPTION_TEXT, FIELD(into, const char *), "NAME", NULL, "restore one STORE under another name"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "restore into the store whose id starts with ID"},
 	{0, "saved-id", OPTION_TEXT, FIELD(saved_id, const char *), "ID", NULL,

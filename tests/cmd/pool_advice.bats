@@ -40,6 +40,7 @@ lone_map() {
 	eventually post 404 map/other/put '{"key":"k","value":""}' '*"no-store"*"applied":"no"*'
 	eventually advice_of absent
 	run -69 mosaik status
+	start h5 --expect 3 -t lone # the backup has the store's tag
 	follow "$(advice_of absent)" 'remove|destroy|restore'
 	[ "$(mosaik map get 'eu;rates' k)" = v ]
 	eventually mosaik status

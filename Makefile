@@ -348,6 +348,7 @@ $(ALIASES:%=$B/bin/%): $B/bin/mosaik-map
 # Only this program links libtasn1, and it always needs GnuTLS.
 $B/bin/mosaik-tdx: private PROGRAM_LDLIBS := $(filter-out -llmdb $(if $(LAZY),-lzstd),$(LDLIBS))
 
+$(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
 # Each test would copy all debug information of core.o. To debug one, use the build of make quick.
 $(UNIT): LDFLAGS += $(if $(CORE),-Wl$(comma)--strip-debug)

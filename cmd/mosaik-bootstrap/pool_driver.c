@@ -111,7 +111,9 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	status.is_final = role.is_final;
 	status.log = inspect_log(group);
 	status.has_no_vote = !role.is_voter;
-	status.is_complete = role.is_online && (readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE);
+	if (role.is_online)
+		status.progress = readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE ? REPLICA_IS_COMPLETE
+												     : REPLICA_CATCHES_UP;
 	return status;
 }
 

@@ -101,6 +101,8 @@ static struct replica_status inspect_replica(void *self, void *replica)
 		status.fitness = REPLICA_LACKS_ROOM;
 	if (pool_group_is_member(host, index_of(host, own)) && (!last || last->writes == 0))
 		status.content = CONTENT_IS_VOID;
+	if (own->leader && pool_group_is_member(host, index_of(host, own)))
+		status.progress = last ? REPLICA_IS_COMPLETE : REPLICA_CATCHES_UP;
 	if (!last || !pool_group_is_member(host, index_of(host, own)))
 		return status;
 	status.has_history = true;
@@ -117,7 +119,6 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	else if (pool_group_is_split(host, index_of(host, own)))
 		status.rival = RIVAL_CONFLICTS;
 	status.is_final = last->is_final;
-	status.is_complete = own->leader != NULL;
 	return status;
 }
 

@@ -46,9 +46,15 @@ bool pool_group_leads(const struct sim_pool_host *host, size_t n)
 
 static bool conflicts(const struct sim_pool_host *host, const struct sim_pool_host *other, size_t n)
 {
-	return pool_sim_reaches(host, other) && pool_group_is_member(other, n) &&
-		!pool_log_contains(last_of(host, n), last_of(other, n)) &&
-		!pool_log_contains(last_of(other, n), last_of(host, n));
+	const struct sim_entry *ours = last_of(host, n), *theirs = last_of(other, n);
+
+	if (!pool_sim_reaches(host, other) || !pool_group_is_member(other, n))
+		return false;
+	/* An old history that has kept its leader is another one, even without an entry since the recovery. */
+	if (ours && theirs && !id_equal(&ours->history, &theirs->history) && host->replica[n].leader &&
+		other->replica[n].leader && host->replica[n].leader != other->replica[n].leader)
+		return true;
+	return !pool_log_contains(ours, theirs) && !pool_log_contains(theirs, ours);
 }
 
 bool pool_group_is_split(const struct sim_pool_host *host, size_t n)

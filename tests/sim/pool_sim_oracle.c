@@ -220,7 +220,7 @@ void pool_oracle_on_turn(struct pool_sim *sim, size_t n)
 		if (store->is_destroyed && host->replica[n].is_open && host->disk.directory[n].placement.record.generation != 0)
 			watch_tombstone(host, n);
 	POOL_SIM_EACH_HOST (host, sim)
-		if (store->recovery && host->replica[n].is_open)
+		if (store->recovery && host->replica[n].is_open && host->disk.directory[n].placement.record.generation != 0)
 			watch_heir(host, n);
 }
 

@@ -196,8 +196,9 @@ static struct step_input find_input(struct agent_pass *pass, const struct pool_r
 			pass->now >= msec_after(copy->behind_since, POOL_DEPOSED_WITHIN);
 		watch_move(pass, copy, &input);
 	}
+	/* A leader that still runs from its serve line publishes no report. */
 	if (pass->view->registry && (input.maturity == COPY_IS_NEW || (record && is_move_target(agent, record))))
-		input.is_led = move_is_led(pass->view->registry, any);
+		input.is_led = input.status.progress != REPLICA_IS_OFFLINE || move_is_led(pass->view->registry, any);
 	input.has_survivor = record && record->phase == POOL_DESTROYING && watch_survivors(pass, record);
 	return input;
 }
@@ -218,7 +219,7 @@ static void review_trust(struct agent_pass *pass, struct pool_copy *copy, const 
 	copy->was_recovered |= input->status.is_just_recovered;
 	bool awaits_read = agent->first_read_at == MSEC_NEVER && !copy->was_recovered;
 
-	if (input->status.is_complete && !input->status.is_sole_voter)
+	if (input->status.progress == REPLICA_IS_COMPLETE && !input->status.is_sole_voter)
 		copy->commit = (struct pool_commit){0}; /* it is current, so a higher index was that of a fork */
 	pool_trust_note_commit(&copy->commit, input->record);
 	bool is_outdated = pool_trust_is_outdated(&copy->commit, &input->status);

@@ -131,7 +131,7 @@ static enum pool_action step_joining(const struct step_input *input, struct pool
 		return input->lacks_room ? ACTION_GIVE_UP : ACTION_JOIN;
 	if (must_go(input))
 		return input->is_led ? ACTION_GIVE_UP : ACTION_KEEP;
-	if (!input->status.is_complete)
+	if (input->status.progress != REPLICA_IS_COMPLETE)
 		return ACTION_KEEP;
 	own->state = POOL_HOST_LISTED;
 	return ACTION_WRITE;
@@ -139,7 +139,8 @@ static enum pool_action step_joining(const struct step_input *input, struct pool
 
 static enum pool_action step_unlisted(const struct step_input *input, struct pool_record *next)
 {
-	if (input->predecessor >= next->hosts && input->status.is_complete && next->hosts < POOL_HOSTS_MAX &&
+	if (input->predecessor >= next->hosts && input->status.progress == REPLICA_IS_COMPLETE &&
+		next->hosts < POOL_HOSTS_MAX &&
 		pool_record_count_staying(next) < next->spec.replicas) { /* the store needs this copy */
 		next->host[next->hosts] = (struct pool_host){.peer = input->self->peer};
 		memcpy(next->host[next->hosts++].name, input->self->name, sizeof input->self->name);
@@ -187,7 +188,7 @@ enum pool_maturity pool_step_maturity(enum pool_maturity before, const struct st
 		return COPY_IS_ESTABLISHED;
 	if (before == COPY_IS_UNINSPECTED)
 		return status->has_no_vote && !status->has_line && status->fitness == REPLICA_IS_FIT ? COPY_IS_NEW : before;
-	if (status->has_history && (!status->has_no_vote || (status->is_complete && !must_go(input))))
+	if (status->has_history && (!status->has_no_vote || (status->progress == REPLICA_IS_COMPLETE && !must_go(input))))
 		return COPY_IS_ESTABLISHED;
 	return before;
 }

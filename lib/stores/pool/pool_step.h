@@ -32,6 +32,9 @@ enum pool_departure {
 
 enum replica_fitness { REPLICA_IS_FIT, REPLICA_LACKS_ROOM /* on the disk, or in memory */, REPLICA_FAILS /* otherwise */ };
 
+/* A replica is online if it leads, or follows a leader. */
+enum replica_progress { REPLICA_IS_OFFLINE, REPLICA_CATCHES_UP, REPLICA_IS_COMPLETE };
+
 enum replica_content { CONTENT_MAY_BE_DATA, CONTENT_IS_VOID /* it is final, or its whole log leaves it unused */ };
 
 /* Another history of the store. With an heir, ours does not serve; see lineage/heir.h. */
@@ -51,7 +54,7 @@ struct replica_status {
 	bool leads; /* and has applied every entry of earlier leaders */
 	bool is_unused; /* it may be destroyed without --force; only set if it leads */
 	bool is_final; /* it was unused, and refuses all later writes */
-	bool is_complete; /* it follows a leader, and has all the data */
+	enum replica_progress progress;
 	bool has_no_vote; /* that is certain; a replica that was closed for lack of memory knows it too */
 	bool has_line; /* it was adopted, and the daemon still has a serve line for it */
 	enum pool_departure departure;
@@ -92,7 +95,7 @@ struct step_input {
 	size_t predecessor; /* a host of the record that has our name and another key, and is gone; POOL_HOSTS_MAX: none */
 	bool lacks_room; /* the daemon does; see pool_room_is_exhausted */
 	enum pool_maturity maturity;
-	bool is_led; /* see move_is_led; only set for the target of a move, and for a new copy */
+	bool is_led; /* the copy is online, or see move_is_led; only set for the target of a move, and for a new copy */
 	bool has_survivor; /* see pool_view_has_survivor; only set in the phase DESTROYING */
 	bool has_outlasted_record; /* pool_log_is_behind_record has held for longer than a deposed leader lasts */
 	bool has_registry; /* this daemon has a copy of it */

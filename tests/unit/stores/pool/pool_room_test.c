@@ -56,7 +56,7 @@ static void a_target_gives_up_only_a_copy_that_its_store_does_not_need(void **un
 	struct step_input input = {.self = &self,
 		.record = &record,
 		.copy = STEP_HAS_COPY,
-		.status = {.has_history = true, .is_complete = true, .has_no_vote = true},
+		.status = {.has_history = true, .progress = REPLICA_IS_COMPLETE, .has_no_vote = true},
 		.predecessor = POOL_HOSTS_MAX,
 		.lacks_room = true};
 	struct pool_record next;
@@ -91,7 +91,8 @@ static void a_new_copy_is_given_up_whatever_the_record_says(void **unused)
 
 	(void)unused;
 	input.maturity = pool_step_maturity(COPY_IS_UNINSPECTED, &input);
-	input.status.has_history = input.status.is_complete = true;
+	input.status.has_history = true;
+	input.status.progress = REPLICA_IS_COMPLETE;
 	assert_int_equal(pool_step_maturity(input.maturity, &input), COPY_IS_NEW);
 	assert_int_equal(pool_step(&input, &next), ACTION_GIVE_UP);
 	record.host[0].state = POOL_HOST_LEAVING;

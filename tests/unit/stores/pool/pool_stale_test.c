@@ -522,7 +522,8 @@ static struct bench *leader_new(const struct pool_record *record)
 	struct bench *bench = bench_new(record);
 
 	bench->quorum = QUORUM_IS_UP;
-	bench->status.leads = bench->status.is_complete = true;
+	bench->status.leads = true;
+	bench->status.progress = REPLICA_IS_COMPLETE;
 	bench->status.is_sole_voter = false;
 	bench->status.history = record->history;
 	bench->status.log = (struct pool_log){10, 10, pool_settings_from_record(record), true};
@@ -595,7 +596,8 @@ static void a_copy_with_an_heir_does_not_list_itself_again(void **unused)
 	put(bench, &record);
 	bench->quorum = QUORUM_IS_UP;
 	bench->status.rival = RIVAL_IS_HEIR;
-	bench->status.leads = bench->status.is_complete = true;
+	bench->status.leads = true;
+	bench->status.progress = REPLICA_IS_COMPLETE;
 	run(bench, POOL_OUTDATED_AFTER + 1000);
 	assert_true(id_equal(&bench->heir.lineage, &record.heir) && bench->heir.hosts == 1);
 	assert_int_equal(registered(bench).hosts, 1);

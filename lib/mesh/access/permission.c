@@ -62,7 +62,7 @@ static const char *parse_name(struct bytes name, struct permission *out)
 	if (name.size == 0)
 		return "the name is missing; * stands for every name";
 	if (has_second_permission(name))
-		return "this is a list; repeat the option for each permission";
+		return "this is a list; give each permission separately";
 	out->is_prefix = name.data[name.size - 1] == '*';
 	out->name = bytes_of(name.data, name.size - out->is_prefix);
 	for (size_t i = 0; i < out->name.size; i++)

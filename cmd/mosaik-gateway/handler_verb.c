@@ -175,8 +175,5 @@ static void fini(struct task *task)
 	api_operands_fini(&state->operands);
 }
 
-const struct task_handler handler_verb = {.size = sizeof(struct verb_task),
-	.start = start,
-	.step = step,
-	.on_answer = on_answer,
-	.fini = fini};
+const struct task_handler handler_verb = {
+	.size = sizeof(struct verb_task), .start = start, .step = step, .on_answer = on_answer, .fini = fini};

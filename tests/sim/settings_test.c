@@ -39,8 +39,8 @@ enum settings_counter {
 };
 
 static const char *const counter_name[COUNTERS] = {"edits", "offers repeated after their effect",
-	"pushes refused above the capacity", "pushes refused above the quota", "expiries",
-	"restarts above the capacity", "settings fetched in a snapshot"};
+	"pushes refused above the capacity", "pushes refused above the quota", "expiries", "restarts above the capacity",
+	"settings fetched in a snapshot"};
 
 /* The model after one command. */
 struct model_state {

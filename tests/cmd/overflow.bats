@@ -63,8 +63,10 @@ small_host() { # SERVE_LINE...
 	reader 8G
 	eventually has_copy
 	stop "$pid"
-	reader 32M
-	eventually is_too_large images 32
+	limit=32
+	[ -z "$SANITIZED" ] || limit=64 # the sanitizer alone can take the smaller one before the load begins
+	reader "${limit}M"
+	eventually is_too_large images "$limit"
 	stop "$pid"
 	reader 8G
 	eventually has_copy

@@ -234,8 +234,6 @@ TEST_LDLIBS := $(shell $(pkg_config) --libs cmocka 2>/dev/null)
 
 LIB_SRC := $(wildcard lib/*/*.c lib/*/*/*.c)
 LIB := $B/libmosaik.a
-COMMON_SRC := $(wildcard cmd/shared/*/*.c)
-COMMON := $B/libcommon.a
 SIM_PROGRAMS := tests/sim/swarm.c tests/sim/big.c tests/sim/groups.c
 SIM_SRC := $(filter-out %_test.c %/linearizable.c $(SIM_PROGRAMS),$(wildcard tests/sim/*.c tests/sim/work/*.c))
 SIM := $(SIM_PROGRAMS:%.c=$B/%)
@@ -249,7 +247,7 @@ all: $(BINARIES) $(ALIASES:%=$B/bin/%) $(GUIDES)
 tools: $(TOOLS)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
 unit-tests: $(UNIT)
-objects: $(LIB) $(COMMON) $(SIM)
+objects: $(LIB) $(SIM)
 
 $B/man/%: man/%.md cmd/package/guide
 	@mkdir -p $(@D)
@@ -279,19 +277,19 @@ $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S Makefile
 endif
 
 # These sources need LMDB, libmicrohttpd, libtasn1 or zlib. Only the programs that use them link them, and load those libraries.
-# Only the gateway uses cmd/shared/api.
+# Only the gateway uses lib/program/api.
 UNSHARED := lib/disk/raftlog/% lib/disk/rekey/% lib/disk/inotify/% lib/io/tdx/% %/http_server.c %/http_gzip.c \
-	cmd/shared/host/% cmd/shared/kinds/% cmd/shared/locks/% cmd/shared/api/%
-SO_SRC := $(filter-out $(UNSHARED),$(LIB_SRC) $(COMMON_SRC))
+	lib/program/host/% lib/program/kinds/% lib/program/locks/% lib/program/api/%
+SO_SRC := $(filter-out $(UNSHARED),$(LIB_SRC))
 
 # Link-time optimisation takes a minute of CPU time for each link, so it runs once, on the code that all nodes share.
 # --unique keeps static functions of one name in separate sections, so that --gc-sections can drop each of them.
 LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
 CORE := $(if $(filter 1,$(LTO)),$B/core.o)
 CORE_SRC := $(filter-out $(UNSHARED) lib/client/backup/% %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
-	$(wildcard cmd/shared/formats/*.c cmd/shared/stdio/*.c cmd/shared/session/*.c)
+	$(wildcard lib/program/formats/*.c lib/program/stdio/*.c lib/program/session/*.c)
 # What static programs and unit tests link. The ordinary objects of CORE_SRC serve the lints, and get the warnings of the optimiser.
-STATIC := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
+STATIC := $(if $(CORE),$(CORE) $B/librest.a,$(LIB))
 $B/lto/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
@@ -309,8 +307,7 @@ $B/lazy_quic.o $B/lazy_zstd.o: $(or $(CORE),$(LAZY_USERS:%.c=$B/%.o)) lib/io/qui
 	$Q$(CC) $(CFLAGS) -c -o $@ $(@:.o=.S)
 
 $(LIB): $(LIB_SRC:%.c=$B/%.o) $(BLAKE3_OBJ)
-$(COMMON): $(COMMON_SRC:%.c=$B/%.o)
-REST := $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC) $(COMMON_SRC))) $(BLAKE3_OBJ)
+REST := $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC))) $(BLAKE3_OBJ)
 $B/librest.a: $(REST)
 $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
 $B/%.a:
@@ -363,12 +360,12 @@ $(filter-out $(FAKING),$(UNIT)): %: %.o $B/libsim.a $(STATIC)
 	$(link) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(link) $(LDLIBS)
-$(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/tests/sim/sim_files.o $(COMMON) $(LIB)
+$(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/tests/sim/sim_files.o $(LIB)
 	$(link) $(LDLIBS)
 $B/tests/sim/linearizable: $B/tests/sim/work/linear.o $B/tests/sim/work/linear_history.o
 $(TOOLS): %: %.o $(STATIC)
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(LDLIBS)
-$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $(COMMON) $(LIB)
+$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $(LIB)
 	$(link) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests

@@ -18,7 +18,7 @@
 #include "mesh/access/host_file.h"
 #include "core/base/memory.h"
 #include "cmd/mosaik-access/ca_log.h"
-#include "cmd/shared/options/exit.h"
+#include "program/options/exit.h"
 #include "io/keys/key.h"
 #include "node/node.h"
 #include "io/os/directory.h"

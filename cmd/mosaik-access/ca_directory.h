@@ -8,7 +8,7 @@
 #define ACCESS_CA_DIRECTORY_H
 
 #include "mesh/access/ca_records.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct ca_directory {
 	const char *path; /* borrowed */

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/shared/options/exit.h"
+#include "program/options/exit.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
 

@@ -7,7 +7,7 @@
 #define ACCESS_CA_LOG_H
 
 #include "mesh/access/access_policy.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct ca_event {
 	const char *action;

@@ -10,7 +10,7 @@
 #include "cmd/mosaik-access/ca_log.h"
 #include "cmd/mosaik-access/inquiry.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 #include "mesh/discovery/group_name.h"
 
 #define NAMES_MAX 10 /* in one warning */

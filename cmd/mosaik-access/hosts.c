@@ -5,10 +5,10 @@
 #include <inttypes.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/stdio/listing.h"
+#include "program/stdio/listing.h"
 #include "cmd/mosaik-access/inquiry.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 
 enum { NAME, SERIAL, STATE, NODES, POLICY, MODE, SYNC, SEEN, ADDRESS, PERMISSIONS, PEER };
 

@@ -9,7 +9,7 @@
 
 #include "mesh/access/access.h"
 #include "mesh/access/census.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-access/ca_directory.h"
 
 #define INQUIRY_LABEL_SIZE (ENTRY_HOST_MAX + HOST_NAME_LENGTH_MAX + 48)

@@ -11,10 +11,10 @@
 #include "cmd/mosaik-access/ca_directory.h"
 #include "cmd/mosaik-access/join_files.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/host_config.h"
-#include "cmd/shared/options/host_service.h"
-#include "cmd/shared/options/secret_output.h"
+#include "program/options/exit.h"
+#include "program/options/host_config.h"
+#include "program/options/host_service.h"
+#include "program/options/secret_output.h"
 #include "io/keys/key.h"
 
 int init_run(const struct access_settings *settings, char **operand)

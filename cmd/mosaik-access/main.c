@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 
 /* The environment may already name the network file that join is about to create, so join must not read it. */
 static void ignore_network_if_joining(char **argv)

@@ -8,10 +8,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/host_service.h"
-#include "cmd/shared/options/notice.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/exit.h"
+#include "program/options/host_service.h"
+#include "program/options/notice.h"
+#include "program/options/options.h"
 #include "io/os/program_path.h"
 
 #define DAEMON "mosaik-bootstrap"

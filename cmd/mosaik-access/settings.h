@@ -4,7 +4,7 @@
 #ifndef ACCESS_SETTINGS_H
 #define ACCESS_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct access_settings {
 	struct common common;

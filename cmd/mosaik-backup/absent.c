@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/client/placement_group.h"
-#include "cmd/shared/options/exit.h"
+#include "program/client/placement.h"
+#include "program/client/placement_group.h"
+#include "program/options/exit.h"
 #include "core/base/memory.h"
 #include "core/base/table.h"
 #include "core/wire/advice.h"

@@ -4,7 +4,7 @@
 #ifndef BACKUP_ABSENT_H
 #define BACKUP_ABSENT_H
 
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-backup/stores.h"
 
 /*

@@ -7,8 +7,8 @@
 
 #include "client/backup/backup_stream.h"
 #include "core/base/minmax.h"
-#include "cmd/shared/client/view.h"
-#include "cmd/shared/options/exit.h"
+#include "program/client/view.h"
+#include "program/options/exit.h"
 #include "disk/journal/disk_reserve.h"
 
 #define SURVEY_TIMEOUT 2000  /* msec; a suspended node never responds */

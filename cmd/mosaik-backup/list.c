@@ -5,12 +5,12 @@
 #include <time.h>
 
 #include "client/backup/backup_settings.h"
-#include "cmd/shared/options/retention_text.h"
-#include "cmd/shared/stdio/listing.h"
+#include "program/options/retention_text.h"
+#include "program/stdio/listing.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/subcommands.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/exit.h"
+#include "program/options/printed.h"
 
 enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID, KEEP, STORE };
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "cmd/mosaik-backup/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 
 /* As in the store commands, the variable is one path, which may contain blanks and commas. */
 static int run(const struct backup_row *verb, struct backup_settings settings, const char *path, const struct texts *names)

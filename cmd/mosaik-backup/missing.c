@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/backup/backup_settings.h"
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/options/exit.h"
+#include "program/client/placement.h"
+#include "program/options/exit.h"
 #include "core/base/memory.h"
 #include "stores/pool/pool_settings.h"
 

@@ -20,9 +20,9 @@
 #include "client/backup/backup_save.h"
 #include "cmd/mosaik-backup/mapping.h"
 #include "core/base/memory.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/secret_output.h"
+#include "program/options/exit.h"
+#include "program/options/printed.h"
+#include "program/options/secret_output.h"
 #include "io/os/file.h"
 
 #define FILE_MODE 0600

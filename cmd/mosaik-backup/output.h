@@ -5,7 +5,7 @@
 #define BACKUP_OUTPUT_H
 
 #include "client/backup/backup_file.h"
-#include "cmd/shared/client/remote.h"
+#include "program/client/remote.h"
 
 struct backup_output;
 

@@ -11,8 +11,8 @@
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/streams.h"
 #include "cmd/mosaik-backup/subcommands.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/group_name.h"
+#include "program/options/exit.h"
+#include "program/options/group_name.h"
 #include "consensus/state/settings_wire.h"
 
 #define STALL_MAX 30000   /* msec to wait for one answer, without -W */

@@ -2,9 +2,9 @@
 #include "cmd/mosaik-backup/saved_settings.h"
 
 #include "client/backup/backup_settings.h"
-#include "cmd/shared/client/remote_settings.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/setting_text.h"
+#include "program/client/remote_settings.h"
+#include "program/options/exit.h"
+#include "program/options/setting_text.h"
 
 #define STALL_MAX 30000 /* msec for the requests to one store, without -W */
 

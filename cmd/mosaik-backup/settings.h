@@ -4,7 +4,7 @@
 #ifndef BACKUP_SETTINGS_H
 #define BACKUP_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct backup_settings {
 	struct common common;

@@ -5,14 +5,14 @@
 #define BACKUP_STORES_H
 
 #include "client/backup/backup_match.h"
-#include "cmd/shared/client/remote.h"
+#include "program/client/remote.h"
 #include "cmd/mosaik-backup/settings.h"
 
 struct listed_stores {
 	struct backup_target *store;   /* sorted by name, then kind; the caller frees it */
 	size_t count;
 	bool has_registry;             /* the catalog also lists that of a pool */
-	bool is_isolated;              /* see cmd/shared/client/isolation.h */
+	bool is_isolated;              /* see program/client/isolation.h */
 };
 
 /* Reads the listed name of a group. false: it is neither a collection nor a replicated stream. */

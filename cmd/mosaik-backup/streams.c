@@ -3,9 +3,9 @@
 
 #include <inttypes.h>
 
-#include "cmd/shared/client/remote_settings.h"
-#include "cmd/shared/options/retention_text.h"
-#include "cmd/shared/options/exit.h"
+#include "program/client/remote_settings.h"
+#include "program/options/retention_text.h"
+#include "program/options/exit.h"
 #include "core/base/minmax.h"
 #include "core/wire/advice.h"
 #include "core/wire/skill.h"

@@ -10,7 +10,7 @@
 
 #include "core/base/memory.h"
 #include "client/survey/diagnosis.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 #include "io/locate/resolve.h"
 
 #define FOUND_MAX 4              /* addresses of the name; our own need room, too */

@@ -7,7 +7,7 @@
 #include <sys/types.h>
 
 #include "cmd/mosaik-bootstrap/stores.h"
-#include "cmd/shared/options/words.h"
+#include "program/options/words.h"
 
 /* Returns the path from --config or MOSAIK_CONFIG, or NULL if there is none. */
 const char *config_path(int argc, char **argv);

@@ -11,7 +11,7 @@
 
 #include "core/base/memory.h"
 #include "cmd/mosaik-bootstrap/config.h"
-#include "cmd/shared/options/notice.h"
+#include "program/options/notice.h"
 
 #define POLL_EVERY 1000     /* msec; a changed file must also rest that long, so that an editor can finish */
 #define REAP_EVERY 100      /* msec */

@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#include "cmd/shared/host/known_stores_file.h"
-#include "cmd/shared/options/notice.h"
-#include "cmd/shared/options/state_directory.h"
+#include "program/host/known_stores_file.h"
+#include "program/options/notice.h"
+#include "program/options/state_directory.h"
 #include "node/known_stores.h"
 
 #define EVERY_ADDRESS "*:6677"

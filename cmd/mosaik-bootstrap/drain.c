@@ -12,9 +12,9 @@
 
 #include "mesh/access/access.h"
 #include "core/base/memory.h"
-#include "cmd/shared/host/drain_marker.h"
+#include "program/host/drain_marker.h"
 #include "cmd/mosaik-bootstrap/unserved_votes.h"
-#include "cmd/shared/options/notice.h"
+#include "program/options/notice.h"
 #include "io/os/async_job.h"
 #include "io/os/directory.h"
 

@@ -1,12 +1,12 @@
 /*
- * drain.h - the daemon's side of `mosaik node drain` and `resume`. It polls the marker file (cmd/shared/host/drain_marker.h).
+ * drain.h - the daemon's side of `mosaik node drain` and `resume`. It polls the marker file (program/host/drain_marker.h).
  *
  * A request is accepted only if the lock group and every store can be left, so a refused drain changes nothing.
  */
 #ifndef BOOTSTRAP_DRAIN_H
 #define BOOTSTRAP_DRAIN_H
 
-#include "cmd/shared/locks/lock_service.h"
+#include "program/locks/lock_service.h"
 #include "cmd/mosaik-bootstrap/stores.h"
 
 struct drain;

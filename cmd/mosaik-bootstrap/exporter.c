@@ -10,9 +10,9 @@
 
 #include "core/base/memory.h"
 #include "client/survey/survey.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/metrics/exposition.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/exit.h"
+#include "program/metrics/exposition.h"
+#include "program/options/options.h"
 #include "io/os/host.h"
 #include "io/runtime/http_server.h"
 #include "node/known_stores.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/options/key_file.h"
+#include "program/options/key_file.h"
 #include "io/keys/key.h"
 
 #define CHECK_EVERY 1000 /* msec */

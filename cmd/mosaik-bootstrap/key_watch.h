@@ -7,7 +7,7 @@
 #ifndef BOOTSTRAP_KEY_WATCH_H
 #define BOOTSTRAP_KEY_WATCH_H
 
-#include "cmd/shared/session/session.h"
+#include "program/session/session.h"
 
 struct key_watch { /* zero-initialised: no file is watched */
 	struct session *session;

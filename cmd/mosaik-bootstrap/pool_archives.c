@@ -4,7 +4,7 @@
 #include <dirent.h>
 #include <stdio.h>
 
-#include "cmd/shared/client/placement_group.h"
+#include "program/client/placement_group.h"
 #include "disk/journal/replica_journal.h"
 #include "disk/raftlog/archive_file.h"
 #include "disk/raftlog/store_directory.h"

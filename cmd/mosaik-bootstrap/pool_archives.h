@@ -6,7 +6,7 @@
 #ifndef BOOTSTRAP_POOL_ARCHIVES_H
 #define BOOTSTRAP_POOL_ARCHIVES_H
 
-#include "cmd/shared/session/session.h"
+#include "program/session/session.h"
 #include "stores/pool/pool_agent.h"
 
 /* The owner sets the first three members, which are borrowed, and zeroes the rest. */

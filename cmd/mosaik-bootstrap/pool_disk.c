@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/shared/client/placement_group.h"
-#include "cmd/shared/host/data_drop.h"
+#include "program/client/placement_group.h"
+#include "program/host/data_drop.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
 #include "core/wire/placed_id.h"

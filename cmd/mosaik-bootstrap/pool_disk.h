@@ -2,7 +2,7 @@
 #ifndef BOOTSTRAP_POOL_DISK_H
 #define BOOTSTRAP_POOL_DISK_H
 
-#include "cmd/shared/session/session.h"
+#include "program/session/session.h"
 #include "core/base/list.h"
 #include "stores/pool/pool_agent.h"
 

@@ -1,10 +1,10 @@
 /* pool_driver.c - carries out the operations of the pool's agent (stores/pool/pool_agent.h) on the stores of a daemon. */
 #include "cmd/mosaik-bootstrap/pool_service_internal.h"
 
-#include "cmd/shared/client/placement_group.h"
-#include "cmd/shared/kinds/placed_line.h"
-#include "cmd/shared/kinds/store_host.h"
-#include "cmd/shared/options/notice.h"
+#include "program/client/placement_group.h"
+#include "program/kinds/placed_line.h"
+#include "program/kinds/store_host.h"
+#include "program/options/notice.h"
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
 #include "consensus/member/group_settings.h"

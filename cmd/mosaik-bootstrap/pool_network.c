@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "cmd/shared/host/participant_data.h"
-#include "cmd/shared/kinds/placed_line.h"
-#include "cmd/shared/kinds/store_host.h"
-#include "cmd/shared/locks/lock_bootstrap.h"
+#include "program/host/participant_data.h"
+#include "program/kinds/placed_line.h"
+#include "program/kinds/store_host.h"
+#include "program/locks/lock_bootstrap.h"
 #include "consensus/lineage/lineage_id.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "cmd/mosaik-bootstrap/pool_readiness.h"
-#include "cmd/shared/client/placement_group.h"
-#include "cmd/shared/host/participant_data.h"
-#include "cmd/shared/kinds/store_host.h"
-#include "cmd/shared/options/notice.h"
+#include "program/client/placement_group.h"
+#include "program/host/participant_data.h"
+#include "program/kinds/store_host.h"
+#include "program/options/notice.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
 #include "core/wire/advice.h"

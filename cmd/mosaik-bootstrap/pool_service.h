@@ -6,7 +6,7 @@
 #define BOOTSTRAP_POOL_SERVICE_H
 
 #include "cmd/mosaik-bootstrap/stores.h"
-#include "cmd/shared/locks/lock_service.h"
+#include "program/locks/lock_service.h"
 
 struct pool_service;
 

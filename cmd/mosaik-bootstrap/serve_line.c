@@ -6,14 +6,14 @@
 #include <string.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/host/applier.h"
-#include "cmd/shared/options/words.h"
-#include "cmd/shared/options/group_name.h"
-#include "cmd/shared/options/rule_part.h"
-#include "cmd/shared/options/rules.h"
-#include "cmd/shared/options/setting_options.h"
-#include "cmd/shared/options/vote_settings.h"
-#include "cmd/shared/options/retention_text.h"
+#include "program/host/applier.h"
+#include "program/options/words.h"
+#include "program/options/group_name.h"
+#include "program/options/rule_part.h"
+#include "program/options/rules.h"
+#include "program/options/setting_options.h"
+#include "program/options/vote_settings.h"
+#include "program/options/retention_text.h"
 
 #define EXPECT_MAX 9
 #define KINDS "map vec set cell once pqueue stream"

@@ -5,7 +5,7 @@
 #ifndef BOOTSTRAP_SERVE_LINE_H
 #define BOOTSTRAP_SERVE_LINE_H
 
-#include "cmd/shared/kinds/store_line.h"
+#include "program/kinds/store_line.h"
 
 #define SERVE_LINE_AMBIGUOUS_KEEP "the m in its --keep is ambiguous; write 600s for ten minutes, or 10M for a size"
 

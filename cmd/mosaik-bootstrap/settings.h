@@ -4,7 +4,7 @@
 #ifndef BOOTSTRAP_SETTINGS_H
 #define BOOTSTRAP_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct bootstrap_settings {
 	struct common common;

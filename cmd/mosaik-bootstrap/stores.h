@@ -11,9 +11,9 @@
 #ifndef BOOTSTRAP_STORES_H
 #define BOOTSTRAP_STORES_H
 
-#include "cmd/shared/host/drain_survey.h"
+#include "program/host/drain_survey.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
-#include "cmd/shared/session/session.h"
+#include "program/session/session.h"
 #include "stores/pool/pool_retirement.h"
 #include "stores/pool/pool_step.h"
 

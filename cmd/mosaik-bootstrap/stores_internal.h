@@ -5,7 +5,7 @@
 #define BOOTSTRAP_STORES_INTERNAL_H
 
 #include "cmd/mosaik-bootstrap/stores.h"
-#include "cmd/shared/kinds/store_host.h"
+#include "program/kinds/store_host.h"
 #include "consensus/member/group_removal.h"
 #include "node/store_schedule.h"
 

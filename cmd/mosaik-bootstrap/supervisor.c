@@ -5,7 +5,7 @@
 
 #include "core/base/backoff.h"
 #include "core/base/memory.h"
-#include "cmd/shared/host/applier.h"
+#include "program/host/applier.h"
 #include "node/node_card.h"
 
 #define UP_AFTER 1000      /* msec for which a restarted CMD must run before clients are directed to it */

@@ -6,7 +6,7 @@
 #ifndef BOOTSTRAP_SUPERVISOR_H
 #define BOOTSTRAP_SUPERVISOR_H
 
-#include "cmd/shared/kinds/store_line.h"
+#include "program/kinds/store_line.h"
 
 struct supervisor;
 

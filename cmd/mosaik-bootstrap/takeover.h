@@ -8,7 +8,7 @@
 #ifndef BOOTSTRAP_TAKEOVER_H
 #define BOOTSTRAP_TAKEOVER_H
 
-#include "cmd/shared/host/participant.h"
+#include "program/host/participant.h"
 
 /*
  * Creates the daemon's key file `key` from the key of `serve` in `data`, if the file does not exist and one such key owns all

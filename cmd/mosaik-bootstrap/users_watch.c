@@ -4,7 +4,7 @@
 #include "cmd/mosaik-bootstrap/users_watch.h"
 
 #include "mesh/access/access.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 #define FAULT "the users' host file is revoked, so the commands of this host are refused; replace it and restart the daemon"
 

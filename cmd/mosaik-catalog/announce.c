@@ -6,8 +6,8 @@
 
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/mosaik-catalog/tag_file.h"
-#include "cmd/shared/stdio/command.h"
-#include "cmd/shared/session/session_stats.h"
+#include "program/stdio/command.h"
+#include "program/session/session_stats.h"
 
 struct announcement {
 	struct common common;

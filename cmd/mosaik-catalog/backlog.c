@@ -3,7 +3,7 @@
  *
  * A missing producer would look like an empty backlog, so each one that does not report is an error.
  */
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 

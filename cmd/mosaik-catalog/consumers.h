@@ -4,7 +4,7 @@
 #ifndef CATALOG_CONSUMERS_H
 #define CATALOG_CONSUMERS_H
 
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 
 struct stream_consumer {
 	struct id stream;

@@ -16,8 +16,8 @@
 #ifndef CATALOG_DOCTOR_H
 #define CATALOG_DOCTOR_H
 
-#include "cmd/shared/stdio/listing.h"
-#include "cmd/shared/client/catalog_client.h"
+#include "program/stdio/listing.h"
+#include "program/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
 
 #define DOCTOR_SSH_HINT "If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --network-file FILE --stdio'"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "client/survey/diagnosis.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 #include "io/locate/small_probe.h"
 #include "io/locate/tunnel.h"

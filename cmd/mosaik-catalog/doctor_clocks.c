@@ -5,7 +5,7 @@
 
 #include "core/base/memory.h"
 #include "client/survey/skew.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 
 #define UPTIME_TIMEOUT 2000 /* msec for the reports */

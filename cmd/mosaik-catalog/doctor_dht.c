@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "cmd/shared/options/discover.h"
+#include "program/options/discover.h"
 #include "io/locate/dht_loop.h"
 #include "io/os/host.h"
 #include "io/local/local.h"

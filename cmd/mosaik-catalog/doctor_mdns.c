@@ -3,7 +3,7 @@
  */
 #include "client/survey/diagnosis.h"
 #include "cmd/mosaik-catalog/doctor.h"
-#include "cmd/shared/options/discover.h"
+#include "program/options/discover.h"
 #include "io/os/host.h"
 #include "io/locate/mdns.h"
 #include "io/local/local.h"

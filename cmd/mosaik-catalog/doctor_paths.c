@@ -5,7 +5,7 @@
 
 #include "core/base/memory.h"
 #include "client/survey/diagnosis.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 #include "io/local/local.h"
 #include "io/locate/resolve.h"

@@ -1,7 +1,7 @@
 /*
  * doctor_stores.c - reports the groups and stores that are not healthy.
  */
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 
 #define PATIENCE 4000 /* msec for the catalog and the reports */

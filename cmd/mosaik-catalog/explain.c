@@ -10,10 +10,10 @@
 
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/options/group_name.h"
+#include "program/options/group_name.h"
 #include "core/base/near.h"
 #include "core/wire/advice.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 
 static const struct name_kind {
 	const char *name;

@@ -3,7 +3,7 @@
  */
 #include "cmd/mosaik-catalog/filter.h"
 
-#include "cmd/shared/options/group_name.h"
+#include "program/options/group_name.h"
 
 static bool set_matches(const struct id_set *set, const char *wanted)
 {

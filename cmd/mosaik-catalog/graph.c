@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 
 #define WITHIN 3000     /* msec for all answers; some are reached through others */
 

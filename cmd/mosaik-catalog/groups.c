@@ -1,7 +1,7 @@
 /*
  * groups.c - lists groups and stores with their health. Queries one member of each, and all members if its report is in doubt.
  */
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 

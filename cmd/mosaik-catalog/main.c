@@ -8,8 +8,8 @@
 
 #include "cmd/mosaik-catalog/settings.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/exit.h"
+#include "program/options/printed.h"
 
 const struct catalog *subcommand_connect(struct catalog_client *guest)
 {

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "client/survey/peer_name.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/metrics/exposition.h"
-#include "cmd/shared/options/printed.h"
+#include "program/metrics/exposition.h"
+#include "program/options/printed.h"
 
 #define TIMEOUT 2000              /* msec */
 

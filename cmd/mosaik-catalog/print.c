@@ -10,13 +10,13 @@
 #include "mesh/discovery/replica_note.h"
 #include "core/base/memory.h"
 #include "core/base/table.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/filter.h"
 #include "cmd/mosaik-catalog/reachability.h"
 #include "client/survey/peer_name.h"
-#include "cmd/shared/stdio/listing.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/secret_output.h"
+#include "program/stdio/listing.h"
+#include "program/options/printed.h"
+#include "program/options/secret_output.h"
 
 #define CERTIFICATE_WAIT 2000   /* msec */
 

@@ -4,10 +4,10 @@
 #ifndef CATALOG_PRINT_H
 #define CATALOG_PRINT_H
 
-#include "cmd/shared/client/catalog_client.h"
+#include "program/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/stdio/listing.h"
+#include "program/options/exit.h"
+#include "program/stdio/listing.h"
 #include "node/node.h"
 
 /* Exits with 64 if -o names a column that this list (or that of "me") does not have. */

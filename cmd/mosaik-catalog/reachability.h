@@ -4,7 +4,7 @@
 #ifndef CATALOG_REACHABILITY_H
 #define CATALOG_REACHABILITY_H
 
-#include "cmd/shared/client/catalog_client.h"
+#include "program/client/catalog_client.h"
 
 enum reachability_kind {
 	REACHABILITY_UNKNOWN,             /* no member on another host reported an address */

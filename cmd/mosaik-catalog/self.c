@@ -6,8 +6,8 @@
 
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/session/session.h"
+#include "program/options/printed.h"
+#include "program/session/session.h"
 
 struct self {
 	struct session session;

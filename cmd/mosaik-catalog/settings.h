@@ -4,7 +4,7 @@
 #ifndef CATALOG_SETTINGS_H
 #define CATALOG_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 #define TIMEOUT_DEFAULT 5000   /* msec for a whole question, unless -W is given */
 

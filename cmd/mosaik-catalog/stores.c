@@ -5,9 +5,9 @@
 
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/client/placement_group.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/placement.h"
+#include "program/client/placement_group.h"
+#include "program/client/view.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "mesh/discovery/pool_note.h"

@@ -5,7 +5,7 @@
 #ifndef CATALOG_SUBCOMMANDS_H
 #define CATALOG_SUBCOMMANDS_H
 
-#include "cmd/shared/client/catalog_client.h"
+#include "program/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
 
 /* Opens the client and returns its first catalog, which is borrowed. Exits if there is none, after printing the reason. */

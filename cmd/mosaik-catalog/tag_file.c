@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/tag_list.h"
+#include "program/options/exit.h"
+#include "program/options/tag_list.h"
 #include "core/base/memory.h"
 #include "io/os/file.h"
 #include "node/node_card.h"

@@ -7,7 +7,7 @@
 #ifndef CATALOG_TAG_FILE_H
 #define CATALOG_TAG_FILE_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 #include "node/node.h"
 
 struct tag_file;

@@ -10,14 +10,14 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/client/findings.h"
-#include "cmd/shared/client/troubles.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/findings.h"
+#include "program/client/troubles.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/formats/columns.h"
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/options/printed.h"
+#include "program/formats/columns.h"
+#include "program/formats/json_put.h"
+#include "program/options/printed.h"
 
 #define POLL_EVERY 1000     /* msec between polls of the nodes */
 #define KEYBOARD_POLL 100   /* msec between polls of the keyboard */

@@ -8,10 +8,10 @@
 
 #include "client/survey/tag_wait.h"
 #include "core/base/memory.h"
-#include "cmd/shared/client/isolation.h"
+#include "program/client/isolation.h"
 #include "cmd/mosaik-catalog/consumers.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/options/group_name.h"
+#include "program/options/group_name.h"
 
 #define INTERVAL 50   /* msec between questions; while nothing changes, each is one small message */
 #define INTERVAL_OF_ALL 250   /* if every node is asked, about its consumers */

@@ -14,12 +14,12 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "cmd/shared/client/catalog_client.h"
+#include "program/client/catalog_client.h"
 #include "cmd/mosaik-catalog/changes.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/stdio/hook.h"
-#include "cmd/shared/options/printed.h"
+#include "program/stdio/hook.h"
+#include "program/options/printed.h"
 #include "io/os/stdio.h"
 
 #define INTERVAL 250       /* msec between questions */

@@ -3,9 +3,9 @@
  */
 #include "cmd/mosaik-collections/subcommands.h"
 
-#include "cmd/shared/kinds/placed_line.h"
-#include "cmd/shared/kinds/store_edit.h"
-#include "cmd/shared/options/setting_options.h"
+#include "program/kinds/placed_line.h"
+#include "program/kinds/store_edit.h"
+#include "program/options/setting_options.h"
 
 struct repair collection_repair(const struct collection_invocation *invocation)
 {

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 
 #include "core/base/table.h"
-#include "cmd/shared/values/collection_input.h"
-#include "cmd/shared/verbs/collection_pages.h"
+#include "program/values/collection_input.h"
+#include "program/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/sequence.h"

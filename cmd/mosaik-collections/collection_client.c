@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/setting_options.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/options/printed.h"
+#include "program/options/setting_options.h"
+#include "program/session/refusal.h"
 
 #define READ_SIZE (64u * 1024)
 

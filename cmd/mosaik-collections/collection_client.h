@@ -5,8 +5,8 @@
 #define CMD_COLLECTION_CLIENT_H
 
 #include "cmd/mosaik-collections/collection_settings.h"
-#include "cmd/shared/client/remote.h"
-#include "cmd/shared/verbs/shape_text.h"
+#include "program/client/remote.h"
+#include "program/verbs/shape_text.h"
 
 struct collection_invocation {
 	const struct collection_settings *settings;

@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#include "cmd/shared/options/group_name.h"
-#include "cmd/shared/options/setting_options.h"
-#include "cmd/shared/stdio/hook.h"
+#include "program/options/group_name.h"
+#include "program/options/setting_options.h"
+#include "program/stdio/hook.h"
 #include "stores/collections/lease.h"
 
 #define FRAMINGS "lines null json"   /* of every verb but `work` and `take -- CMD` */

@@ -8,11 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cmd/shared/verbs/collection_pages.h"
+#include "program/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/values/values_state.h"
-#include "cmd/shared/host/archive_load.h"
-#include "cmd/shared/options/printed.h"
+#include "program/values/values_state.h"
+#include "program/host/archive_load.h"
+#include "program/options/printed.h"
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */
 

@@ -8,8 +8,8 @@
 
 #include "core/base/list.h"
 #include "core/base/memory.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/exit.h"
+#include "program/options/printed.h"
 #include "io/os/stdio.h"
 
 #define PRINT_AHEAD (256u * 1024)    /* bytes of text that may wait for stdout */

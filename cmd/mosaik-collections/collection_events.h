@@ -5,8 +5,8 @@
 #ifndef CMD_COLLECTION_EVENTS_H
 #define CMD_COLLECTION_EVENTS_H
 
-#include "cmd/shared/verbs/change_text.h"
-#include "cmd/shared/stdio/hook.h"
+#include "program/verbs/change_text.h"
+#include "program/stdio/hook.h"
 #include "io/runtime/runtime.h"
 
 #define EVENTS_BYTES_MAX (16u << 20)     /* in the queue; above this, the caller should stop listening until there is less */

@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
-#include "cmd/shared/client/store_report.h"
-#include "cmd/shared/kinds/store_edit.h"
-#include "cmd/shared/options/printed.h"
+#include "program/client/store_report.h"
+#include "program/kinds/store_edit.h"
+#include "program/options/printed.h"
 
 int collection_info_run(const struct collection_invocation *invocation)
 {

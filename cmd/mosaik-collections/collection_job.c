@@ -5,8 +5,8 @@
  */
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/mosaik-collections/job_command.h"
-#include "cmd/shared/lease/record_argument.h"
-#include "cmd/shared/options/notice.h"
+#include "program/lease/record_argument.h"
+#include "program/options/notice.h"
 
 struct job_worker {
 	const struct collection_invocation *invocation;

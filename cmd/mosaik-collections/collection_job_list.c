@@ -6,8 +6,8 @@
 
 #include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/verbs/job_text.h"
-#include "cmd/shared/values/values.h"
+#include "program/verbs/job_text.h"
+#include "program/values/values.h"
 
 struct job_list {
 	struct collection_shape shape;

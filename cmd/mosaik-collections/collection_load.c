@@ -18,7 +18,7 @@
 #include "cmd/mosaik-collections/job_report.h"
 #include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/values/collection_input.h"
+#include "program/values/collection_input.h"
 #include "stores/collections/cell_wire.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"

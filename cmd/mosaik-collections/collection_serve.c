@@ -8,9 +8,9 @@
 
 #include "cmd/mosaik-collections/serve_lines.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/kinds/host_loop.h"
-#include "cmd/shared/options/group_name.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/kinds/host_loop.h"
+#include "program/options/group_name.h"
+#include "program/session/refusal.h"
 
 struct serve {
 	struct host_loop loop;

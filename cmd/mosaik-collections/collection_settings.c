@@ -3,7 +3,7 @@
  */
 #include "cmd/mosaik-collections/collection_settings.h"
 
-#include "cmd/shared/stdio/hook.h"
+#include "program/stdio/hook.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct collection_settings, member, type)
 

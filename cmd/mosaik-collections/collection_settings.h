@@ -5,12 +5,12 @@
 #ifndef CMD_COLLECTION_SETTINGS_H
 #define CMD_COLLECTION_SETTINGS_H
 
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/lease/command_style.h"
-#include "cmd/shared/verbs/change_text.h"
-#include "cmd/shared/verbs/verbs.h"
-#include "cmd/shared/options/options.h"
-#include "cmd/shared/options/vote_settings.h"
+#include "program/client/placement.h"
+#include "program/lease/command_style.h"
+#include "program/verbs/change_text.h"
+#include "program/verbs/verbs.h"
+#include "program/options/options.h"
+#include "program/options/vote_settings.h"
 
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
 #define COLLECTION_ROWS_MAX 80

@@ -2,7 +2,7 @@
  * collection_subset.c - `subset`: exits with status 0 if a second set contains every key of the first, otherwise with 1. It
  * reads the whole first set, and then queries the second in batches. The reads are not one snapshot.
  */
-#include "cmd/shared/verbs/collection_pages.h"
+#include "program/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "stores/collections/result.h"
 #include "stores/collections/sequence.h"

@@ -6,7 +6,7 @@
  * After a gap in the changes (a reset), everything beyond the last known length is printed. If the version has gone back,
  * the vec has another history, and is printed from its start.
  */
-#include "cmd/shared/verbs/collection_pages.h"
+#include "program/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "stores/collections/change.h"
 #include "stores/collections/result.h"

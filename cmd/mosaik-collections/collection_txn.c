@@ -14,8 +14,8 @@
 #include <string.h>
 
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/values/line_words.h"
-#include "cmd/shared/formats/text_in.h"
+#include "program/values/line_words.h"
+#include "program/formats/text_in.h"
 #include "stores/collections/map_wire.h"
 
 #define TEXT_MAX (2 * GROUP_COMMAND_MAX)      /* bytes of stdin, including escapes and verbs */

@@ -16,11 +16,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/shared/verbs/collection_value.h"
+#include "program/verbs/collection_value.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/values/values.h"
-#include "cmd/shared/stdio/command.h"
-#include "cmd/shared/options/printed.h"
+#include "program/values/values.h"
+#include "program/stdio/command.h"
+#include "program/options/printed.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/result.h"
 #include "io/os/child.h"

@@ -11,8 +11,8 @@
 #include "cmd/mosaik-collections/job_report.h"
 #include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/lease/job_claim.h"
-#include "cmd/shared/values/values.h"
+#include "program/lease/job_claim.h"
+#include "program/values/values.h"
 #include "core/base/encoding.h"
 
 #define PRINT_AT (64u * 1024)     /* bytes of output that are collected before they are written */

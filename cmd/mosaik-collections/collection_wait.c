@@ -4,10 +4,10 @@
  *
  *     follow the key's changes, and query -> false -> a change arrives -> query again -> ... -> true: exit 0
  */
-#include "cmd/shared/client/status.h"
-#include "cmd/shared/verbs/collection_value.h"
+#include "program/client/status.h"
+#include "program/verbs/collection_value.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/values/values.h"
+#include "program/values/values.h"
 #include "stores/values/document.h"
 
 struct awaited_value {

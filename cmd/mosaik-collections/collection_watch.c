@@ -13,10 +13,10 @@
  */
 #include "core/base/check.h"
 #include "cmd/mosaik-collections/collection_events.h"
-#include "cmd/shared/verbs/collection_pages.h"
-#include "cmd/shared/verbs/handle_text.h"
+#include "program/verbs/collection_pages.h"
+#include "program/verbs/handle_text.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/values/values.h"
+#include "program/values/values.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
 #include "core/base/text.h"

@@ -5,10 +5,10 @@
  * written again when a member can be reached.
  */
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/lease/lease_holder.h"
-#include "cmd/shared/lease/lease_supervisor.h"
-#include "cmd/shared/options/notice.h"
-#include "cmd/shared/values/values.h"
+#include "program/lease/lease_holder.h"
+#include "program/lease/lease_supervisor.h"
+#include "program/options/notice.h"
+#include "program/values/values.h"
 #include "stores/collections/lease_client.h"
 #include "stores/collections/result.h"
 

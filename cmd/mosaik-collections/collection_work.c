@@ -10,8 +10,8 @@
 #include "core/base/memory.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/mosaik-collections/job_command.h"
-#include "cmd/shared/lease/record_argument.h"
-#include "cmd/shared/options/notice.h"
+#include "program/lease/record_argument.h"
+#include "program/options/notice.h"
 #include "io/os/stdio.h"
 #include "stores/jobs/lazy_lease.h"
 

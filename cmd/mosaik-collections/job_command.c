@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cmd/shared/verbs/change_text.h"
-#include "cmd/shared/stdio/hook.h"
+#include "program/verbs/change_text.h"
+#include "program/stdio/hook.h"
 #include "core/base/minmax.h"
 #include "io/os/stdio.h"
 #include "stores/collections/pqueue_control.h"

@@ -5,8 +5,8 @@
 #define CMD_JOB_COMMAND_H
 
 #include "cmd/mosaik-collections/collection_settings.h"
-#include "cmd/shared/lease/job_claim.h"
-#include "cmd/shared/lease/command_slot.h"
+#include "program/lease/job_claim.h"
+#include "program/lease/command_slot.h"
 
 /* Starts the command of `take` for its RUNNING slot, as lease_supervisor_start does. Sets the job's variables here too. */
 void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct worker_settings *worker,

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
 

@@ -4,7 +4,7 @@
 #ifndef CMD_JOB_REPORT_H
 #define CMD_JOB_REPORT_H
 
-#include "cmd/shared/verbs/verbs.h"
+#include "program/verbs/verbs.h"
 
 /* Warns of each job that was evicted. result: of any command that pushes or adds jobs. */
 void job_report_evictions(const struct collection_shape *shape, const struct result *result);

@@ -1,8 +1,8 @@
 /* limit_advice.c - see limit_advice.h. The refusal has been reported, so a failure here stays silent. */
 #include "cmd/mosaik-collections/limit_advice.h"
 
-#include "cmd/shared/client/remote_settings.h"
-#include "cmd/shared/options/setting_text.h"
+#include "program/client/remote_settings.h"
+#include "program/options/setting_text.h"
 #include "consensus/state/store_limits.h"
 
 static void print_raise(const struct remote *remote, const struct store_info *info, enum setting limit, uint64_t refused)

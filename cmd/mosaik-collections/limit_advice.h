@@ -6,8 +6,8 @@
 #ifndef COLLECTIONS_LIMIT_ADVICE_H
 #define COLLECTIONS_LIMIT_ADVICE_H
 
-#include "cmd/shared/client/remote.h"
-#include "cmd/shared/verbs/verbs.h"
+#include "program/client/remote.h"
+#include "program/verbs/verbs.h"
 
 void limit_advice_print_quota(struct remote *remote, uint64_t refused);
 /* Also advises --evict, where that can store the job. */

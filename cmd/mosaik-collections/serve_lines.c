@@ -10,10 +10,10 @@
 #include "core/base/check.h"
 #include "core/base/list.h"
 #include "core/base/memory.h"
-#include "cmd/shared/verbs/collection_line.h"
+#include "program/verbs/collection_line.h"
 #include "cmd/mosaik-collections/job_report.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/stdio/text_feed.h"
+#include "program/options/printed.h"
+#include "program/stdio/text_feed.h"
 #include "io/os/stdio.h"
 #include "stores/collections/export.h"
 

@@ -5,7 +5,7 @@
 #define CMD_COLLECTION_SUBCOMMANDS_H
 
 #include "cmd/mosaik-collections/collection_client.h"
-#include "cmd/shared/kinds/repair.h"
+#include "program/kinds/repair.h"
 
 typedef int collection_run(const struct collection_invocation *invocation);
 

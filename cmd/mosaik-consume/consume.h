@@ -9,9 +9,9 @@
 #include "cmd/mosaik-consume/runner.h"
 #include "cmd/mosaik-consume/settings.h"
 #include "cmd/mosaik-consume/worker.h"
-#include "cmd/shared/options/rules.h"
-#include "cmd/shared/session/session.h"
-#include "cmd/shared/stdio/stats.h"
+#include "program/options/rules.h"
+#include "program/session/session.h"
+#include "program/stdio/stats.h"
 #include "io/os/named_file.h"
 #include "streams/records/raw_copy.h"
 

@@ -10,7 +10,7 @@
 #include "cmd/mosaik-consume/ordered.h"
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/session/refusal.h"
 #include "node/node_refusal.h"
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */

@@ -4,8 +4,8 @@
 #ifndef CONSUME_PROVENANCE_H
 #define CONSUME_PROVENANCE_H
 
-#include "cmd/shared/formats/framing.h"
-#include "cmd/shared/session/session.h"
+#include "program/formats/framing.h"
+#include "program/session/session.h"
 
 /* A record_origin with the memory that it points to, so that it outlives the fact and the catalog entry. */
 struct provenance {

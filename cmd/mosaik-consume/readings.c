@@ -6,7 +6,7 @@
 #include <signal.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/options/exit.h"
+#include "program/options/exit.h"
 
 #define LOST_MAX 256             /* producers that never come back must not add up */
 

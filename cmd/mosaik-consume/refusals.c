@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "cmd/shared/options/options.h"
-#include "cmd/shared/options/rules.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/options/options.h"
+#include "program/options/rules.h"
+#include "program/session/refusal.h"
 
 /* What a producer says about us, in words for the user. The close code is printed as well, for looking it up. */
 static struct word {

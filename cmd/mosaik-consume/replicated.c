@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cmd/shared/session/refusal.h"
+#include "program/session/refusal.h"
 #include "mesh/discovery/pool_note.h"
 #include "node/delivery.h"
 #include "node/node.h"

@@ -4,10 +4,10 @@
 #ifndef CONSUME_RUNNER_H
 #define CONSUME_RUNNER_H
 
-#include "cmd/shared/formats/framing.h"
+#include "program/formats/framing.h"
 #include "cmd/mosaik-consume/acks.h"
 #include "cmd/mosaik-consume/settings.h"
-#include "cmd/shared/stdio/command.h"
+#include "program/stdio/command.h"
 
 struct runner;
 

@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "core/base/minmax.h"
-#include "cmd/shared/lease/persistent_command.h"
-#include "cmd/shared/options/setting_text.h"
+#include "program/lease/persistent_command.h"
+#include "program/options/setting_text.h"
 #include "io/locate/tunnel.h"
 #include "io/os/host.h"
 
 #include "cmd/mosaik-consume/worker.h"
-#include "cmd/shared/consumers/group_options.h"
+#include "program/consumers/group_options.h"
 
 #define PARALLEL_MAX 256
 #define PREFETCH_MAX 4096

@@ -4,9 +4,9 @@
 #ifndef CONSUME_SETTINGS_H
 #define CONSUME_SETTINGS_H
 
-#include "cmd/shared/lease/command_style.h"
-#include "cmd/shared/options/options.h"
-#include "cmd/shared/options/stream_offset.h"
+#include "program/lease/command_style.h"
+#include "program/options/options.h"
+#include "program/options/stream_offset.h"
 #include "node/node.h"
 #include "node/cursor_check.h"
 

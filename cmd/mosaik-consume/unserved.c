@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cmd/shared/session/awaited.h"
+#include "program/session/awaited.h"
 
 #define HINT_SIZE 512
 

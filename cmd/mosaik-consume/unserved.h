@@ -4,8 +4,8 @@
 #ifndef CONSUME_UNSERVED_H
 #define CONSUME_UNSERVED_H
 
-#include "cmd/shared/options/options.h"
-#include "cmd/shared/options/rules.h"
+#include "program/options/options.h"
+#include "program/options/rules.h"
 
 struct unserved {
 	const struct common *common;

@@ -4,11 +4,11 @@
 #include "cmd/mosaik-gateway/channel.h"
 
 #include "core/base/memory.h"
-#include "cmd/shared/verbs/shape_text.h"
-#include "cmd/shared/locks/lock_service.h"
+#include "program/verbs/shape_text.h"
+#include "program/locks/lock_service.h"
 #include "cmd/mosaik-gateway/channel_error.h"
-#include "cmd/shared/options/group_key.h"
-#include "cmd/shared/options/rules.h"
+#include "program/options/group_key.h"
+#include "program/options/rules.h"
 #include "mesh/discovery/pool_note.h"
 
 /* All times are in msec. */

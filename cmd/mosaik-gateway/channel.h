@@ -9,8 +9,8 @@
 
 #include "core/base/heap.h"
 #include "client/group/group_client.h"
-#include "cmd/shared/client/catalog_client.h"
-#include "cmd/shared/api/api_request.h"
+#include "program/client/catalog_client.h"
+#include "program/api/api_request.h"
 
 enum channel_use {
 	CHANNEL_READS, /* shared */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/locks/lock_service.h"
+#include "program/locks/lock_service.h"
 #include "consensus/state/store_settings.h"
 #include "mesh/access/access.h"
 #include "mesh/discovery/group_name.h"

@@ -1,5 +1,5 @@
 /*
- * channel_error.h - describes the failures of a channel, with the error words of the commands (cmd/shared/client/remote.h).
+ * channel_error.h - describes the failures of a channel, with the error words of the commands (program/client/remote.h).
  */
 #ifndef GATEWAY_CHANNEL_ERROR_H
 #define GATEWAY_CHANNEL_ERROR_H

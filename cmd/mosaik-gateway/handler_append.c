@@ -6,8 +6,8 @@
  *
  * A request with `as` first reads that publisher's mark, and sends the records above it. A mismatch repeats both steps.
  */
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/api/api_operands.h"
+#include "program/formats/json_put.h"
+#include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "io/keys/key.h"
 #include "streams/replica/stream_command.h"

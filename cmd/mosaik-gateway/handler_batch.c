@@ -3,7 +3,7 @@
  */
 #include <inttypes.h>
 
-#include "cmd/shared/api/api_operands.h"
+#include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/sequence.h"

@@ -6,8 +6,8 @@
  * A claim has the default length, so handler_job.c completes one with `ttl` by renewing it. handler_claim_more.c
  * completes one with `count`.
  */
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/lease/lease_holder.h"
+#include "program/formats/json_put.h"
+#include "program/lease/lease_holder.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "core/base/minmax.h"
 #include "stores/collections/pqueue_control.h"

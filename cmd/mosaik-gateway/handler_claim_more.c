@@ -4,7 +4,7 @@
  * That job is an open object in the output, and its lease is task.handle.
  */
 #include "cmd/mosaik-gateway/handlers.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/formats/json_put.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_expiry.h"
 #include "stores/collections/pqueue_control.h"

@@ -2,7 +2,7 @@
 #include "cmd/mosaik-gateway/handlers.h"
 
 #include "client/group/settings_edit.h"
-#include "cmd/shared/options/retention_text.h"
+#include "program/options/retention_text.h"
 
 struct edit_task {
 	enum { EDIT_READS, EDIT_PROPOSES } phase;

@@ -1,9 +1,9 @@
 /* handler_group_admin.c - lists and changes the consumer groups of a stream, by driving a consumer_admin.h. */
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/leader_call.h"
-#include "cmd/shared/api/api_admin.h"
-#include "cmd/shared/consumers/group_rows.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/api/api_admin.h"
+#include "program/consumers/group_rows.h"
+#include "program/formats/json_put.h"
 #include "io/keys/key.h"
 
 struct admin_task {

@@ -7,7 +7,7 @@
  */
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/leader_call.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/formats/json_put.h"
 #include "core/base/minmax.h"
 #include "io/keys/key.h"
 

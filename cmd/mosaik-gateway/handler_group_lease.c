@@ -5,7 +5,7 @@
  */
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/leader_call.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/formats/json_put.h"
 
 #define CLOCK_MARGIN 20 /* a lease is reported shorter by this fraction, for clocks that run at different rates */
 

@@ -1,7 +1,7 @@
 /* handler_info.c - `info`: the size and the settings of a store. handler_read.c finds the offsets of a stream first. */
 #include "cmd/mosaik-gateway/handlers.h"
 
-#include "cmd/shared/client/store_report.h"
+#include "program/client/store_report.h"
 #include "streams/replica/stream_state.h"
 
 enum { FIRST, NEXT, RUN, RUN_FIRST, OFFSETS };

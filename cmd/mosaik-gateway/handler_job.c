@@ -3,7 +3,7 @@
  *
  * It also sets the length of a new claim, whose job handler_claim.c has left as an open object in the output.
  */
-#include "cmd/shared/formats/json_put.h"
+#include "program/formats/json_put.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/lease_expiry.h"
 #include "stores/collections/pqueue_gated.h"

@@ -3,7 +3,7 @@
  * pqueue_settle; handler_job.c has the other requests.
  */
 #include "cmd/mosaik-gateway/handlers.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/formats/json_put.h"
 #include "core/work/batch_rule.h"
 #include "stores/collections/pqueue_control.h"
 

@@ -1,7 +1,7 @@
 /*
  * handler_job_list.c - `ls` and `len` for the jobs of a queue that are not ready.
  */
-#include "cmd/shared/verbs/job_text.h"
+#include "program/verbs/job_text.h"
 #include "cmd/mosaik-gateway/handlers.h"
 
 static bool counts(const struct task *task)

@@ -4,8 +4,8 @@
  * LOCK_RENEW can take a free lock back, which would revive a lease that has ended. So a lease is first checked with a query.
  * A dead waiter blocks its lock for a whole lease. So waiting requests take turns, and only one is in the servers' queue.
  */
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/locks/lock_identity.h"
+#include "program/formats/json_put.h"
+#include "program/locks/lock_identity.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/lock_peers.h"
 #include "io/local/local_lock.h"

@@ -1,7 +1,7 @@
 /* handler_mark.c - reads the mark of a named publisher. */
-#include "cmd/shared/api/api_operands.h"
+#include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/formats/json_put.h"
 #include "streams/replica/stream_query.h"
 
 void handler_mark_query(struct task *task)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "client/group/settings_edit.h"
-#include "cmd/shared/client/placement_text.h"
+#include "program/client/placement_text.h"
 #include "consensus/member/health.h"
 #include "stores/pool/pool_edit.h"
 #include "stores/pool/pool_settings.h"

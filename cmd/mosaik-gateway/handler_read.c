@@ -9,7 +9,7 @@
 #include <inttypes.h>
 
 #include "core/base/minmax.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/formats/json_put.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "core/wire/cbor.h"
 #include "io/os/host.h"

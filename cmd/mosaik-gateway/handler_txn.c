@@ -1,7 +1,7 @@
 /*
  * handler_txn.c - changes several keys of a map atomically, if all conditions hold.
  */
-#include "cmd/shared/api/api_operands.h"
+#include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/map_wire.h"
 #include "stores/values/document.h"

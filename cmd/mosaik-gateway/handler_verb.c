@@ -1,10 +1,10 @@
 /*
- * handler_verb.c - runs a verb of cmd/shared/verbs/verbs.h. The next page of a list is read when the caller has room for it.
+ * handler_verb.c - runs a verb of program/verbs/verbs.h. The next page of a list is read when the caller has room for it.
  *
  * A `get` of several entries begins on the shared channel. If one answer cannot hold them, it begins again with a snapshot.
  */
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/api/api_operands.h"
+#include "program/formats/json_put.h"
+#include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"

@@ -9,9 +9,9 @@
  * A watch whose caller lags closes its link, and later resumes at its own cursor. An unread link would use up the flow control
  * window of a connection that other requests share.
  */
-#include "cmd/shared/verbs/change_text.h"
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/api/api_operands.h"
+#include "program/verbs/change_text.h"
+#include "program/formats/json_put.h"
+#include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/map_wire.h"
 

@@ -7,7 +7,7 @@
 #ifndef GATEWAY_INSPECTION_H
 #define GATEWAY_INSPECTION_H
 
-#include "cmd/shared/client/catalog_client.h"
+#include "program/client/catalog_client.h"
 #include "io/runtime/http_server.h"
 
 struct inspections;

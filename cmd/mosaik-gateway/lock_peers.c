@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/locks/lock_server_list.h"
-#include "cmd/shared/locks/lock_bootstrap.h"
+#include "program/locks/lock_server_list.h"
+#include "program/locks/lock_bootstrap.h"
 
 struct lock_peers {
 	struct catalog_client *catalog;

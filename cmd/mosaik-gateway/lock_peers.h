@@ -1,12 +1,12 @@
 /*
- * lock_peers.h - the quorum check of cmd/shared/locks/lock_quorum.h, for a process that outlives changes of the lock servers.
+ * lock_peers.h - the quorum check of program/locks/lock_quorum.h, for a process that outlives changes of the lock servers.
  *
  * As for `mosaik-group lock`, the servers are those of -p, or else the remembered ones, or else those in the catalog.
  */
 #ifndef GATEWAY_LOCK_PEERS_H
 #define GATEWAY_LOCK_PEERS_H
 
-#include "cmd/shared/locks/lock_quorum.h"
+#include "program/locks/lock_quorum.h"
 
 struct lock_peers;
 

@@ -15,9 +15,9 @@
 #include "core/base/minmax.h"
 #include "cmd/mosaik-gateway/lock_peers.h"
 #include "cmd/mosaik-gateway/routes.h"
-#include "cmd/shared/options/notice.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/options/notice.h"
+#include "program/options/printed.h"
+#include "program/session/refusal.h"
 #include "io/os/file.h"
 #include "io/os/host.h"
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "core/base/check.h"
-#include "cmd/shared/options/notice.h"
+#include "program/options/notice.h"
 
 #define STATUS_CLIENT_LEFT 499 /* as in nginx */
 #define LINE_SIZE 512

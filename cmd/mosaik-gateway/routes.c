@@ -4,8 +4,8 @@
 #include "cmd/mosaik-gateway/routes.h"
 
 #include "mesh/access/access.h"
-#include "cmd/shared/api/api_guard.h"
-#include "cmd/shared/api/api_openapi.h"
+#include "program/api/api_guard.h"
+#include "program/api/api_openapi.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/page.h"
 

@@ -4,7 +4,7 @@
 #ifndef GATEWAY_SETTINGS_H
 #define GATEWAY_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct gateway_settings {
 	struct common common; /* `timeout` applies to each request */

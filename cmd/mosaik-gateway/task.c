@@ -8,10 +8,10 @@
 
 #include "client/survey/recall.h"
 #include "core/base/memory.h"
-#include "cmd/shared/api/api_guard.h"
-#include "cmd/shared/client/absence_text.h"
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/api/api_guard.h"
+#include "program/client/absence_text.h"
+#include "program/client/placement.h"
+#include "program/formats/json_put.h"
 #include "cmd/mosaik-gateway/channel_error.h"
 #include "mesh/discovery/group_name.h"
 

@@ -7,7 +7,7 @@
 #define GATEWAY_TASK_H
 
 #include "core/base/queue.h"
-#include "cmd/shared/api/api_handle.h"
+#include "program/api/api_handle.h"
 #include "cmd/mosaik-gateway/channel.h"
 #include "cmd/mosaik-gateway/monitor.h"
 #include "mesh/access/token_list.h"

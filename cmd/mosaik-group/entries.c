@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/values/values.h"
+#include "program/formats/json_put.h"
+#include "program/values/values.h"
 #include "io/os/stdio.h"
 
 #define ORIGIN_TEXT_SIZE 64

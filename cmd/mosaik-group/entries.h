@@ -5,7 +5,7 @@
 #define GROUP_ENTRIES_H
 
 #include "core/base/error.h"
-#include "cmd/shared/formats/framing.h"
+#include "program/formats/framing.h"
 #include "consensus/state/log_origins.h"
 
 struct log_place {

@@ -7,12 +7,12 @@
 
 #include "core/base/memory.h"
 #include "mesh/discovery/group_name.h"
-#include "cmd/shared/host/archive_load.h"
+#include "program/host/archive_load.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 #include "consensus/state/log_state.h"
-#include "cmd/shared/options/setting_options.h"
+#include "program/options/setting_options.h"
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
 

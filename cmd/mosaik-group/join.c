@@ -12,14 +12,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/shared/host/applier.h"
-#include "cmd/shared/kinds/host_loop.h"
+#include "program/host/applier.h"
+#include "program/kinds/host_loop.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/leader_command.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/stdio/feed.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/vote_settings.h"
+#include "program/stdio/feed.h"
+#include "program/options/printed.h"
+#include "program/options/vote_settings.h"
 #include "io/os/stdio.h"
 #include "consensus/member/group_memory.h"
 

@@ -3,7 +3,7 @@
  */
 #include "cmd/mosaik-group/leader_command.h"
 
-#include "cmd/shared/host/applier.h"
+#include "program/host/applier.h"
 
 #define LEASE 3000      /* msec for which the command outlives a member that hangs */
 #define RENEW_EVERY 500 /* msec */

@@ -1,14 +1,14 @@
 /*
  * leader_command.h - join --while-leader: runs a command while this member is the leader.
  *
- * A guardian (shared/lease/guardian.h) runs the command, so it is also stopped if this process hangs or is killed. This is not
+ * A guardian (program/lease/guardian.h) runs the command, so it is also stopped if this process hangs or is killed. This is not
  * mutual exclusion: a new leader does not wait for the command of the old one.
  */
 #ifndef GROUP_LEADER_COMMAND_H
 #define GROUP_LEADER_COMMAND_H
 
-#include "cmd/shared/lease/lease_supervisor.h"
-#include "cmd/shared/host/participant.h"
+#include "program/lease/lease_supervisor.h"
+#include "program/host/participant.h"
 
 struct leader_command {            /* the owner sets the first two members, and zeroes the others */
 	char *const *argv;         /* borrowed; NULL: there is no command, and all functions do nothing */

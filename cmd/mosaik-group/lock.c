@@ -7,15 +7,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/locks/lock_service.h"
-#include "cmd/shared/locks/lock_server_list.h"
+#include "program/locks/lock_service.h"
+#include "program/locks/lock_server_list.h"
 #include "cmd/mosaik-group/lock_server_child.h"
 #include "cmd/mosaik-group/lock_remote.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/group_name.h"
-#include "cmd/shared/options/host_config.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/options/exit.h"
+#include "program/options/group_name.h"
+#include "program/options/host_config.h"
+#include "program/session/refusal.h"
 #include "io/os/program_path.h"
 
 #define NAME_SIZE 300

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <sys/time.h>
 
-#include "cmd/shared/locks/lock_identity.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/options.h"
+#include "program/locks/lock_identity.h"
+#include "program/options/exit.h"
+#include "program/options/options.h"
 
 /* The host lock is unusable. error: from local_lock_acquire; errno is set for ERROR_SYSTEM. */
 _Noreturn static void fail_local(const struct common *common, enum error error)

@@ -6,7 +6,7 @@
 #define GROUP_LOCK_LOCAL_H
 
 #include "cmd/mosaik-group/settings.h"
-#include "cmd/shared/lease/lease_supervisor.h"
+#include "program/lease/lease_supervisor.h"
 
 struct lock_request {
 	const struct group_settings *settings;

@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/locks/lock_identity.h"
-#include "cmd/shared/locks/lock_bootstrap.h"
-#include "cmd/shared/locks/lock_notes.h"
-#include "cmd/shared/locks/lock_service.h"
-#include "cmd/shared/locks/lock_server_list.h"
-#include "cmd/shared/locks/lock_quorum.h"
-#include "cmd/shared/options/notice.h"
+#include "program/locks/lock_identity.h"
+#include "program/locks/lock_bootstrap.h"
+#include "program/locks/lock_notes.h"
+#include "program/locks/lock_service.h"
+#include "program/locks/lock_server_list.h"
+#include "program/locks/lock_quorum.h"
+#include "program/options/notice.h"
 #include "core/wire/advice.h"
 #include "stores/locks/lock_client.h"
 #include "stores/locks/lock_list.h"

@@ -1,5 +1,5 @@
 /*
- * lock_remote.h - a lease from the lock servers (cmd/shared/locks/lock_service.h): one holder among all hosts that use them.
+ * lock_remote.h - a lease from the lock servers (program/locks/lock_service.h): one holder among all hosts that use them.
  */
 #ifndef GROUP_LOCK_REMOTE_H
 #define GROUP_LOCK_REMOTE_H

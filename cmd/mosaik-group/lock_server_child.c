@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/shared/locks/lock_service.h"
-#include "cmd/shared/options/state_directory.h"
+#include "program/locks/lock_service.h"
+#include "program/options/state_directory.h"
 #include "io/os/host.h"
 
 static pid_t child;                  /* 0: no lock server was started */

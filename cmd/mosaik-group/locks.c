@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cmd/shared/stdio/listing.h"
-#include "cmd/shared/locks/lock_service.h"
+#include "program/stdio/listing.h"
+#include "program/locks/lock_service.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 #include "stores/locks/lock_list.h"
 
 enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS, LOCKS_CERTIFIED, LOCKS_HELD };

@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cmd/shared/client/remote.h"
+#include "program/client/remote.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 #include "io/os/stdio.h"
 
 #define PRINT_AHEAD (256u * 1024)   /* bytes that may be buffered for stdout */

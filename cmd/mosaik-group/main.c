@@ -1,10 +1,10 @@
 /*
  * mosaik-group - consensus from the shell: be a member, ask a member from outside, or run a command under a lock.
  */
-#include "cmd/shared/locks/lock_recover.h"
+#include "program/locks/lock_recover.h"
 #include "cmd/mosaik-group/settings.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/options/group_name.h"
+#include "program/options/group_name.h"
 #include "stores/locks/lock_carryover.h"
 
 struct remote *invocation_find(const struct invocation *invocation, struct remote_wanted wanted)

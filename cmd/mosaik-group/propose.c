@@ -14,13 +14,13 @@
 #include <unistd.h>
 
 #include "client/group/write_pipeline.h"
-#include "cmd/shared/client/remote.h"
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/host/coprocess.h"
+#include "program/client/remote.h"
+#include "program/formats/json_put.h"
+#include "program/host/coprocess.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/stdio/feed.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/values/values.h"
+#include "program/stdio/feed.h"
+#include "program/options/printed.h"
+#include "program/values/values.h"
 #include "io/os/stdio.h"
 #include "consensus/service/unit.h"
 

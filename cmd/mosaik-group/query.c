@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/client/remote.h"
-#include "cmd/shared/formats/json_put.h"
+#include "program/client/remote.h"
+#include "program/formats/json_put.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/stdio/feed.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/values/values.h"
+#include "program/stdio/feed.h"
+#include "program/options/printed.h"
+#include "program/values/values.h"
 
 /* Reads all of stdin. Returns the exit status. */
 static int read_query(struct remote *remote, struct buffer *query)

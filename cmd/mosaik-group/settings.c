@@ -4,9 +4,9 @@
 #include "cmd/mosaik-group/settings.h"
 
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/host/applier.h"
-#include "cmd/shared/options/setting_options.h"
-#include "cmd/shared/options/vote_settings.h"
+#include "program/host/applier.h"
+#include "program/options/setting_options.h"
+#include "program/options/vote_settings.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct group_settings, member, type)
 

@@ -4,8 +4,8 @@
 #ifndef GROUP_SETTINGS_H
 #define GROUP_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
-#include "cmd/shared/options/vote_settings.h"
+#include "program/options/options.h"
+#include "program/options/vote_settings.h"
 
 #define TIMEOUT_DEFAULT 5000   /* msec for a whole question, unless -W is given */
 

@@ -2,8 +2,8 @@
  * status.c - status, members and leader print a member's view of its group, once or on every change (--follow). wait blocks
  * until there is a leader, enough members or a committed index, even if the group does not exist yet.
  */
-#include "cmd/shared/client/status.h"
-#include "cmd/shared/locks/lock_service.h"
+#include "program/client/status.h"
+#include "program/locks/lock_service.h"
 #include "cmd/mosaik-group/subcommands.h"
 
 static int show(const struct invocation *invocation, enum status_shown shown)

@@ -5,7 +5,7 @@
 #ifndef GROUP_SUBCOMMANDS_H
 #define GROUP_SUBCOMMANDS_H
 
-#include "cmd/shared/kinds/repair.h"
+#include "program/kinds/repair.h"
 #include "cmd/mosaik-group/settings.h"
 
 struct invocation {

@@ -4,7 +4,7 @@
 #ifndef KEY_SETTINGS_H
 #define KEY_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct key_settings {
 	struct common common;      /* mosaik-key takes none of these options */

@@ -10,9 +10,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/shared/host/daemon_directory.h"
-#include "cmd/shared/host/drain_marker.h"
-#include "cmd/shared/options/exit.h"
+#include "program/host/daemon_directory.h"
+#include "program/host/drain_marker.h"
+#include "program/options/exit.h"
 
 #define POLL_EVERY 50 /* msec */
 

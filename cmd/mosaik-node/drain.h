@@ -1,5 +1,5 @@
 /*
- * drain.h - drain and resume, which move the daemon's marker file (cmd/shared/host/drain_marker.h) and wait for its reaction.
+ * drain.h - drain and resume, which move the daemon's marker file (program/host/drain_marker.h) and wait for its reaction.
  */
 #ifndef NODE_DRAIN_H
 #define NODE_DRAIN_H

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "client/survey/upgrade.h"
-#include "cmd/shared/client/tour.h"
-#include "cmd/shared/stdio/listing.h"
-#include "cmd/shared/options/printed.h"
+#include "program/client/tour.h"
+#include "program/stdio/listing.h"
+#include "program/options/printed.h"
 #include "core/wire/level.h"
 
 enum { KIND, NAME, STATE, STORE };

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "cmd/shared/values/values.h"
+#include "program/values/values.h"
 #include "consensus/state/log_state.h"
 #include "mesh/discovery/group_name.h"
 #include "stores/pool/registry.h"

@@ -2,8 +2,8 @@
  * mosaik-node - acts on all stores of a host: drains, removes or recovers it. It also ends an upgrade, and dismisses reports.
  */
 #include "cmd/mosaik-node/settings.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/session/host_access.h"
+#include "program/options/printed.h"
+#include "program/session/host_access.h"
 
 static int run(struct node_settings *settings, int count, char **operand)
 {

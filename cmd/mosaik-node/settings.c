@@ -7,9 +7,9 @@
 #include "cmd/mosaik-node/end_upgrade.h"
 #include "cmd/mosaik-node/recover.h"
 #include "cmd/mosaik-node/rekey.h"
-#include "cmd/shared/client/dismiss.h"
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/client/remove.h"
+#include "program/client/dismiss.h"
+#include "program/client/placement.h"
+#include "program/client/remove.h"
 
 #define TIMEOUT_DEFAULT 60000 /* msec */
 #define FIELD(member, type) OPTION_FIELD(struct node_settings, member, type)

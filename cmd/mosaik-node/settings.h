@@ -4,7 +4,7 @@
 #ifndef NODE_SETTINGS_H
 #define NODE_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct node_settings {
 	struct common common;

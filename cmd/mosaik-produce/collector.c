@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/session/awaited.h"
+#include "program/session/awaited.h"
 #include "mesh/access/host_certificate.h"
 #include "core/base/memory.h"
 #include "core/wire/advice.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/exit.h"
+#include "program/options/options.h"
 #include "core/base/check.h"
 #include "node/node.h"
 #include "io/os/directory.h"

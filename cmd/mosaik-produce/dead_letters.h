@@ -8,7 +8,7 @@
 #define PRODUCE_DEAD_LETTERS_H
 
 #include "client/publish/spool_journal.h"
-#include "cmd/shared/formats/framing.h"
+#include "program/formats/framing.h"
 #include "io/os/stdio.h"
 #include "io/os/thread_pool.h"
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/shared/options/exit.h"
+#include "program/options/exit.h"
 
 #define READS_PER_TURN 16 /* before the network gets its share */
 

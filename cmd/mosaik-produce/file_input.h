@@ -3,7 +3,7 @@
 #define PRODUCE_FILE_INPUT_H
 
 #include "cmd/mosaik-produce/settings.h"
-#include "cmd/shared/session/session.h"
+#include "program/session/session.h"
 #include "disk/journal/journal.h"
 #include "disk/journal/journal_label.h"
 #include "client/publish/input_gate.h"

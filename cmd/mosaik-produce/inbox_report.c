@@ -17,7 +17,7 @@
 
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/spool_report.h"
-#include "cmd/shared/client/catalog_client.h"
+#include "program/client/catalog_client.h"
 #include "disk/journal/inbox_reporter.h"
 #include "io/local/local.h"
 #include "io/os/host.h"

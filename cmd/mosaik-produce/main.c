@@ -17,9 +17,9 @@
 #include "cmd/mosaik-produce/router.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "io/os/disk_wait.h"
-#include "cmd/shared/session/awaited.h"
-#include "cmd/shared/stdio/stats.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/session/awaited.h"
+#include "program/stdio/stats.h"
+#include "program/session/refusal.h"
 #include "node/delivery.h"
 
 #define NAME_CHECK_WITHIN 10000    /* msec after the start in which the catalog may still be arriving */

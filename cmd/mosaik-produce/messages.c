@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/rules.h"
+#include "program/options/exit.h"
+#include "program/options/rules.h"
 #include "io/runtime/runtime.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)

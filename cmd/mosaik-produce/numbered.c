@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cmd/shared/options/exit.h"
+#include "program/options/exit.h"
 
 void numbered_check_options(const struct produce_settings *settings)
 {

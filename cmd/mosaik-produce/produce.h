@@ -4,7 +4,7 @@
 #ifndef PRODUCE_PRODUCE_H
 #define PRODUCE_PRODUCE_H
 
-#include "cmd/shared/stdio/stats.h"
+#include "program/stdio/stats.h"
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/dead_letters.h"
 #include "cmd/mosaik-produce/file_input.h"
@@ -12,7 +12,7 @@
 #include "cmd/mosaik-produce/messages.h"
 #include "cmd/mosaik-produce/replies.h"
 #include "cmd/mosaik-produce/spool_report.h"
-#include "cmd/shared/options/rules.h"
+#include "program/options/rules.h"
 
 struct router;
 

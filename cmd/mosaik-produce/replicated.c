@@ -7,7 +7,7 @@
 
 #include "core/wire/advice.h"
 #include "io/os/disk_wait.h"
-#include "cmd/shared/client/remote.h"
+#include "program/client/remote.h"
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"

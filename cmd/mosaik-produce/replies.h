@@ -5,7 +5,7 @@
 #define PRODUCE_REPLIES_H
 
 #include "core/base/table.h"
-#include "cmd/shared/formats/framing.h"
+#include "program/formats/framing.h"
 #include "node/node.h"
 
 struct replies {

@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/formats/framing.h"
+#include "program/formats/framing.h"
 #include "cmd/mosaik-produce/produce.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/shared/session/refusal.h"
+#include "program/session/refusal.h"
 
 #define STREAMS_MAX 64
 #define QUEUE_MAX (1u << 20)               /* bytes for one stream, above which stdin is not read */

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-produce/numbered.h"
-#include "cmd/shared/options/retention_text.h"
-#include "cmd/shared/options/setting_text.h"
+#include "program/options/retention_text.h"
+#include "program/options/setting_text.h"
 #include "core/base/memory.h"
 #include "core/base/one_line.h"
 #include "disk/inotify/watched_files.h"

@@ -6,8 +6,8 @@
 
 #include <regex.h>
 
-#include "cmd/shared/formats/framing.h"
-#include "cmd/shared/options/options.h"
+#include "program/formats/framing.h"
+#include "program/options/options.h"
 #include "node/node.h"
 
 #define LINGER_DEFAULT (5 * 1000)

@@ -14,7 +14,7 @@
 #include "core/base/memory.h"
 #include "io/os/directory.h"
 #include "io/os/disk_wait.h"
-#include "cmd/shared/options/key_file.h"
+#include "program/options/key_file.h"
 #include "disk/journal/journal_rekey.h"
 #include "io/keys/key.h"
 #include "client/publish/forwarder.h"

@@ -5,7 +5,7 @@
 #define PRODUCE_SPOOL_H
 
 #include "cmd/mosaik-produce/messages.h"
-#include "cmd/shared/session/session.h"
+#include "program/session/session.h"
 #include "disk/journal/journal_label.h"
 #include "disk/journal/journal_spool.h"
 #include "client/publish/spool.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "cmd/mosaik-produce/spool.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/session/session.h"
+#include "program/options/exit.h"
+#include "program/session/session.h"
 #include "disk/journal/journal_aux.h"
 #include "io/local/local.h"
 #include "node/known_stores.h"

@@ -1,7 +1,7 @@
 /* too_long.c - see too_long.h. */
 #include "cmd/mosaik-produce/too_long.h"
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 #include "streams/replica/stream_batch.h"
 
 static const char *effect_of_error(const struct produce_settings *settings)

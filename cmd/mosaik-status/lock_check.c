@@ -4,10 +4,10 @@
 #include "cmd/mosaik-status/lock_check.h"
 
 #include "core/base/memory.h"
-#include "cmd/shared/locks/lock_quorum.h"
-#include "cmd/shared/locks/lock_server_list.h"
-#include "cmd/shared/locks/lock_notes.h"
-#include "cmd/shared/locks/lock_service.h"
+#include "program/locks/lock_quorum.h"
+#include "program/locks/lock_server_list.h"
+#include "program/locks/lock_notes.h"
+#include "program/locks/lock_service.h"
 
 #define IDENTIFY_TIMEOUT 1000 /* msec for the handshakes that reveal the keys of the named servers */
 #define POLL_EVERY 50         /* msec; a handshake is no event */

@@ -4,7 +4,7 @@
 #ifndef STATUS_LOCK_CHECK_H
 #define STATUS_LOCK_CHECK_H
 
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 
 /* Call it after overview_judge, to which it adds its result. Takes no lock. Blocks for a second if the check fails. */
 void lock_check(struct network_view *view);

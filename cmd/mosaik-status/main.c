@@ -1,13 +1,13 @@
 /*
  * mosaik-status - prints the health of a whole network. It queries every node, and survey/overview.h judges the reports.
  */
-#include "cmd/shared/client/isolation.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/isolation.h"
+#include "program/client/view.h"
 #include "cmd/mosaik-status/lock_check.h"
 #include "cmd/mosaik-status/records.h"
 #include "cmd/mosaik-status/screen.h"
 #include "cmd/mosaik-status/settings.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/printed.h"
 
 #define CATALOG_TIMEOUT 5000   /* msec for the first node to answer, unless -W is given */
 #define SERVER_TIMEOUT 2000    /* msec for daemons and replicas */

@@ -1,9 +1,9 @@
 /* records.c - see records.h. */
 #include "cmd/mosaik-status/records.h"
 
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/client/placement_group.h"
-#include "cmd/shared/client/registry_reader.h"
+#include "program/client/placement.h"
+#include "program/client/placement_group.h"
+#include "program/client/registry_reader.h"
 #include "stores/pool/pool_lookup.h"
 
 /* Without a quorum, the records of one member still name the hosts of each store. */

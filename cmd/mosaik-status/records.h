@@ -2,7 +2,7 @@
 #ifndef STATUS_RECORDS_H
 #define STATUS_RECORDS_H
 
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 
 /* Call it after the reports have arrived, and before overview_judge. Without an answer of the registry, it adds nothing. */
 void records_read(struct network_view *view);

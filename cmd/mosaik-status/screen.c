@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/client/findings.h"
-#include "cmd/shared/formats/json_put.h"
-#include "cmd/shared/stdio/listing.h"
+#include "program/client/findings.h"
+#include "program/formats/json_put.h"
+#include "program/stdio/listing.h"
 
 #define NODES_SHOWN 10   /* with more nodes, the table has only the servers */
 

@@ -4,7 +4,7 @@
 #ifndef STATUS_SETTINGS_H
 #define STATUS_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct status_settings {
 	struct common common;

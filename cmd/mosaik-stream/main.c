@@ -1,7 +1,7 @@
 /* mosaik-stream - runs and manages replicated streams. */
 #include "cmd/mosaik-stream/replicas.h"
-#include "cmd/shared/options/group_name.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/group_name.h"
+#include "program/options/printed.h"
 #include "streams/replica/stream_state.h"
 
 static int run(struct stream_settings *settings, int count, char **operand)

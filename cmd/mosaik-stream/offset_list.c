@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/shared/formats/text_in.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/options.h"
+#include "program/formats/text_in.h"
+#include "program/options/exit.h"
+#include "program/options/options.h"
 #include "core/base/text.h"
 #include "io/os/file.h"
 #include "streams/ledger/group_operation.h"

@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "cmd/shared/options/retention_text.h"
-#include "cmd/shared/kinds/host_loop.h"
-#include "cmd/shared/kinds/placed_line.h"
-#include "cmd/shared/kinds/store_edit.h"
-#include "cmd/shared/options/setting_options.h"
+#include "program/options/retention_text.h"
+#include "program/kinds/host_loop.h"
+#include "program/kinds/placed_line.h"
+#include "program/kinds/store_edit.h"
+#include "program/options/setting_options.h"
 
 struct repair replicas_repair(const struct stream_invocation *invocation)
 {

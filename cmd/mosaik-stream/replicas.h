@@ -3,7 +3,7 @@
 #define STREAM_REPLICAS_H
 
 #include "cmd/mosaik-stream/settings.h"
-#include "cmd/shared/kinds/repair.h"
+#include "program/kinds/repair.h"
 
 struct repair replicas_repair(const struct stream_invocation *invocation);
 

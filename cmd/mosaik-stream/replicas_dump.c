@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "cmd/mosaik-stream/replicas.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/exit.h"
+#include "program/options/printed.h"
 #include "core/base/text.h"
 #include "disk/journal/journal_walk.h"
 #include "streams/records/records.h"

@@ -2,9 +2,9 @@
 #ifndef STREAM_SETTINGS_H
 #define STREAM_SETTINGS_H
 
-#include "cmd/shared/client/placement.h"
-#include "cmd/shared/options/options.h"
-#include "cmd/shared/options/vote_settings.h"
+#include "program/client/placement.h"
+#include "program/options/options.h"
+#include "program/options/vote_settings.h"
 
 /* Which records of a group `failed`, `retry` and `dismiss` apply to. */
 struct record_choice {

@@ -5,16 +5,16 @@
 #include <inttypes.h>
 
 #include "cmd/mosaik-stream/replicas.h"
-#include "cmd/shared/client/remote_settings.h"
-#include "cmd/shared/client/store_report.h"
-#include "cmd/shared/kinds/store_edit.h"
-#include "cmd/shared/options/retention_text.h"
+#include "program/client/remote_settings.h"
+#include "program/client/store_report.h"
+#include "program/kinds/store_edit.h"
+#include "program/options/retention_text.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/stream_offset.h"
+#include "program/options/printed.h"
+#include "program/options/stream_offset.h"
 #include "io/os/host.h"
-#include "cmd/shared/options/setting_options.h"
+#include "program/options/setting_options.h"
 #include "streams/replica/stream_state.h"
 #include "core/wire/cbor.h"
 

@@ -3,9 +3,9 @@
 #define STREAM_VERBS_H
 
 #include "client/group/consumer_admin.h"
-#include "cmd/shared/options/stream_offset.h"
-#include "cmd/shared/client/remote.h"
-#include "cmd/shared/stdio/listing.h"
+#include "program/options/stream_offset.h"
+#include "program/client/remote.h"
+#include "program/stdio/listing.h"
 #include "cmd/mosaik-stream/settings.h"
 
 /* Each returns the exit status. */

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "cmd/mosaik-stream/record_lookup.h"
-#include "cmd/shared/consumers/group_rows.h"
+#include "program/consumers/group_rows.h"
 #include "core/base/minmax.h"
 #include "streams/records/criteria.h"
 #include "streams/records/json_field.h"

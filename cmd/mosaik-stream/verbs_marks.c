@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "cmd/mosaik-stream/verbs.h"
-#include "cmd/shared/session/host_access.h"
+#include "program/session/host_access.h"
 #include "core/base/text.h"
 #include "mesh/access/access.h"
 #include "streams/replica/stream_state.h"

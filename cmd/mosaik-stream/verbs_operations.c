@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "cmd/mosaik-stream/offset_list.h"
-#include "cmd/shared/consumers/group_options.h"
-#include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/setting_options.h"
-#include "cmd/shared/options/setting_text.h"
+#include "program/consumers/group_options.h"
+#include "program/options/printed.h"
+#include "program/options/setting_options.h"
+#include "program/options/setting_text.h"
 #include "core/wire/skill.h"
 #include "io/os/host.h"
 

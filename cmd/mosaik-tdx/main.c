@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/printed.h"
+#include "program/options/exit.h"
+#include "program/options/printed.h"
 #include "io/os/file.h"
 #include "io/tdx/tdx_quote.h"
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/shared/options/exit.h"
+#include "program/options/exit.h"
 #include "node/node.h"
 #include "io/tdx/tdx_guest.h"
 #include "io/tdx/tdx_ticket.h"

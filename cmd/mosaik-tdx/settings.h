@@ -4,7 +4,7 @@
 #ifndef TDX_SETTINGS_H
 #define TDX_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct tdx_settings {
 	struct common common;

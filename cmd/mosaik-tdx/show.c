@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/shared/options/exit.h"
+#include "program/options/exit.h"
 #include "io/tdx/tdx_tcb.h"
 #include "io/tdx/tdx_ticket.h"
 

@@ -11,8 +11,8 @@
 #include <time.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/validator_rule.h"
+#include "program/options/exit.h"
+#include "program/options/validator_rule.h"
 #include "node/node.h"
 #include "io/os/file.h"
 #include "io/runtime/validators.h"

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "cmd/mosaik/settings.h"
-#include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/suggest.h"
+#include "program/options/exit.h"
+#include "program/options/suggest.h"
 #include "io/os/core_dump.h"
 #include "io/os/program_path.h"
 

@@ -4,7 +4,7 @@
 #ifndef MOSAIK_SETTINGS_H
 #define MOSAIK_SETTINGS_H
 
-#include "cmd/shared/options/options.h"
+#include "program/options/options.h"
 
 struct mosaik_settings {
 	struct common common;   /* mosaik takes none of these options: they belong to the command */

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cmd/shared/client/catalog_client.h"
+#include "program/client/catalog_client.h"
 
 #define ROOM 65536 /* records in flight */
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cmd/shared/options/group_name.h"
+#include "program/options/group_name.h"
 #include "mesh/discovery/card.h"
 
 /* The next of a row of numbers; *state is not 0. */

@@ -18,8 +18,8 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
-#include "cmd/shared/client/catalog_client.h"
-#include "cmd/shared/options/group_key.h"
+#include "program/client/catalog_client.h"
+#include "program/options/group_key.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/result.h"
 #include "tests/bench/latency.h"

@@ -2,8 +2,8 @@
  * fuzz_csv.c - a CSV row: its fields round-trip through quoting, and a failure to detect its separator has an error message.
  */
 #include "core/base/check.h"
-#include "cmd/shared/values/values_csv.h"
-#include "cmd/shared/formats/csv.h"
+#include "program/values/values_csv.h"
+#include "program/formats/csv.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

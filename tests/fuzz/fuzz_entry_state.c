@@ -2,8 +2,8 @@
  * fuzz_entry_state.c - the state of an entry, in a line of dump and in an answer: a job's attempts survive both directions.
  */
 #include "core/base/check.h"
-#include "cmd/shared/values/values_state.h"
-#include "cmd/shared/values/values_members.h"
+#include "program/values/values_state.h"
+#include "program/values/values_members.h"
 #include "stores/values/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -11,7 +11,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/rng.h"
-#include "cmd/shared/formats/framing.h"
+#include "program/formats/framing.h"
 #include "node/node.h"
 
 #define HEAD 3

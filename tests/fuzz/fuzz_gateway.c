@@ -3,9 +3,9 @@
  *
  * The body also serves as header fields. Every refusal must be valid JSON with a status of 4xx.
  */
-#include "cmd/shared/api/api_guard.h"
-#include "cmd/shared/api/api_handle.h"
-#include "cmd/shared/api/api_operands.h"
+#include "program/api/api_guard.h"
+#include "program/api/api_handle.h"
+#include "program/api/api_operands.h"
 #include "stores/values/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

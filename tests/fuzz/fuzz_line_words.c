@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/base/check.h"
-#include "cmd/shared/verbs/collection_line.h"
+#include "program/verbs/collection_line.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* fuzz_persistent_reply.c - the reply of a persistent command: it is accepted only for its own job. */
 #include <string.h>
 
-#include "cmd/shared/lease/worker_protocol.h"
+#include "program/lease/worker_protocol.h"
 #include "core/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

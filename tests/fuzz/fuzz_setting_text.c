@@ -1,5 +1,5 @@
 /* fuzz_setting_text.c - reads the input as the value of each setting. An accepted value is valid, and survives printing. */
-#include "cmd/shared/options/setting_text.h"
+#include "program/options/setting_text.h"
 #include "core/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "cmd/shared/options/stream_offset.h"
+#include "program/options/stream_offset.h"
 
 #define WALL INT64_C(1800000000000)
 

@@ -1,7 +1,7 @@
 /*
  * fuzz_tag_list.c - any bytes as a tag file. A list that is accepted has only tags that a node can advertise.
  */
-#include "cmd/shared/options/tag_list.h"
+#include "program/options/tag_list.h"
 #include "core/base/check.h"
 #include "node/node.h"
 

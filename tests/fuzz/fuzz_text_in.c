@@ -8,7 +8,7 @@
 
 #include "core/base/check.h"
 #include "core/base/rng.h"
-#include "cmd/shared/formats/text_in.h"
+#include "program/formats/text_in.h"
 
 #define RECORD_MAX 4096
 #define HEAD 2

@@ -5,8 +5,8 @@
  * Three bytes choose kind, verb and types, one more the form of the output; the rest is each of these in turn.
  */
 #include "core/base/check.h"
-#include "cmd/shared/values/values.h"
-#include "cmd/shared/verbs/verbs.h"
+#include "program/values/values.h"
+#include "program/verbs/verbs.h"
 
 #include <string.h>
 

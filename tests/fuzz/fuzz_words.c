@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/base/check.h"
-#include "cmd/shared/options/words.h"
+#include "program/options/words.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,7 +6,7 @@ bats_require_minimum_version 1.5.0
 setup() {
 	lint=$PWD/tests/lint
 	cd "$BATS_TEST_TMPDIR" || return
-	mkdir -p lib/core/base lib/core/wire lib/io/udp lib/node lib/io/os lib/io/runtime cmd/shared/options cmd/shared/formats cmd/mosaik-x tests/cmd tests/unit/node man B
+	mkdir -p lib/core/base lib/core/wire lib/io/udp lib/node lib/io/os lib/io/runtime lib/program/options lib/program/formats cmd/mosaik-x tests/cmd tests/unit/node man B
 	mkdir -p completions/bash completions/zsh completions/fish tests/lint
 	cp "$lint/../../lib/FLOORS" lib/
 	cp "$lint/symbols" tests/lint/
@@ -57,23 +57,23 @@ object() { # PATH: compiles a source where the build would
 }
 
 @test "floors: programs see runtime, node and what they share, not each other" {
-	printf '#include "io/runtime/runtime.h"\n#include "cmd/shared/options/exit.h"\n#include "cmd/mosaik-x/own.h"\n' >cmd/mosaik-x/main.c
+	printf '#include "io/runtime/runtime.h"\n#include "program/options/exit.h"\n#include "cmd/mosaik-x/own.h"\n' >cmd/mosaik-x/main.c
 	passes floors
 	echo '#include "io/links/links.h"' >cmd/mosaik-x/main.c
 	sees floors '"io/links/links.h" is above or beside cmd/mosaik-x'
 	echo '#include "cmd/mosaik-y/other.h"' >cmd/mosaik-x/main.c
 	sees floors '"cmd/mosaik-y/other.h" is above or beside cmd/mosaik-x'
-	echo '#include "cmd/shared/options/exit.h"' >lib/node/a.c
+	echo '#include "program/options/exit.h"' >lib/node/a.c
 	rm cmd/mosaik-x/main.c
-	sees floors '"cmd/shared/options/exit.h" is above or beside node'
+	sees floors '"program/options/exit.h" is above or beside node'
 }
 
 @test "floors: what programs share has floors too" {
-	echo '#include "cmd/shared/formats/framing.h"' >cmd/shared/options/a.c
+	echo '#include "program/formats/framing.h"' >lib/program/options/a.c
 	passes floors
-	echo '#include "cmd/shared/options/options.h"' >cmd/shared/formats/a.c
-	sees floors '"cmd/shared/options/options.h" is above or beside cmd/shared/formats'
-	echo '#include "cmd/shared/formats/framing_internal.h"' >cmd/shared/options/a.c
+	echo '#include "program/options/options.h"' >lib/program/formats/a.c
+	sees floors '"program/options/options.h" is above or beside program/formats'
+	echo '#include "program/formats/framing_internal.h"' >lib/program/options/a.c
 	sees floors 'private to its folder'
 }
 

@@ -65,7 +65,7 @@ static struct id key_of(const char *text)
 	return id_hash(bytes_of_text(text ? text : "the key"));
 }
 
-/* ---- the client, driven as cmd/shared/client/remote.c drives it ---- */
+/* ---- the client, driven as program/client/remote.c drives it ---- */
 
 static bool predict(void *self, const char *types, struct client_request *out)
 {

@@ -3,7 +3,7 @@
  *
  *     client_test [--first N] [--seeds N] [--stop] [--verbose]
  *
- * Each client does what shared/client/remote.c does. Every write is a unique number, and the oracle is the sequence of commands
+ * Each client acts like program/client/remote.c. Every write is a unique number, and the oracle is the sequence of commands
  * that the members apply. README.md lists the checks.
  */
 #include <inttypes.h>

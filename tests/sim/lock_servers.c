@@ -1,7 +1,7 @@
 /*
  * lock_servers.c - see lock_sim.h.
  *
- * Each server runs locks/lock_server.h as shared/locks/lock_service.c does.
+ * Each server runs locks/lock_server.h as program/locks/lock_service.c does.
  */
 #include "tests/sim/lock_sim.h"
 

@@ -1,7 +1,7 @@
 /*
  * stream_cluster.h - a log_cluster whose members replicate a stream, and deliver it to consumers.
  *
- * The members run what cmd/shared/host/stream_member.c runs, on the disks of stream_sim.h.
+ * The members run what program/host/stream_member.c runs, on the disks of stream_sim.h.
  */
 #ifndef SIM_STREAM_CLUSTER_H
 #define SIM_STREAM_CLUSTER_H

@@ -279,7 +279,7 @@ bool group_client_is_leaderless(const struct group_client *client);
 bool group_client_is_superseded(const struct group_client *client);
 
 /*
- * cmd/shared/client/remote.h documents these six.
+ * program/client/remote.h documents these six.
  *
  * One request at a time may be both idempotent and resendable. It uses the session if that is open, so that a delayed copy has
  * no effect. The ticket of a CLIENT_UP is that of such a request if the session has resent it, and otherwise 0.

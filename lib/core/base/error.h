@@ -1,7 +1,7 @@
 /*
  * error.h - every operating error of the library: what went wrong with a peer, the network, a limit or a disk.
  *
- * Bugs are ASSERTs (check.h); a user's mistakes are exit codes (cmd/shared/options/exit.h). An error that is sent to a peer has
+ * Bugs are ASSERTs (check.h); a user's mistakes are exit codes (program/options/exit.h). An error that is sent to a peer has
  * a close code: the application code of CONNECTION_CLOSE or RESET_STREAM (RFC 9000 section 20.2).
  */
 #ifndef BASE_ERROR_H

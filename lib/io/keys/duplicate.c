@@ -68,7 +68,7 @@ bool duplicate_read(const char *directory, const struct id *node, enum duplicate
 
 /*
  * A registration is a read lock on one byte of the directory. It needs no file, and is independent of flock(2).
- * The offsets begin at 2^32, because cmd/shared/host/drain_marker.c counts the locks at lower ones.
+ * The offsets begin at 2^32, because program/host/drain_marker.c counts the locks at lower ones.
  */
 static struct flock byte_of(const struct id *node, short type)
 {

@@ -3,7 +3,7 @@
  * report is truncated only above 1 MiB.
  */
 #include "client/survey/peer_name.h"
-#include "cmd/shared/client/view.h"
+#include "program/client/view.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -13,8 +13,8 @@
 #include <string.h>
 
 /* These come first, because they declare a function fail(), and cmocka defines a macro of that name. */
-#include "cmd/shared/options/group_key.h"
-#include "cmd/shared/options/options.h"
+#include "program/options/group_key.h"
+#include "program/options/options.h"
 
 #include <cmocka.h>
 

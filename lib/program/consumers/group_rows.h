@@ -1,0 +1,21 @@
+/* group_rows.h - the rows of `groups` and `failed`, for mosaik-stream and the gateway. */
+#ifndef CMD_CONSUMERS_GROUP_ROWS_H
+#define CMD_CONSUMERS_GROUP_ROWS_H
+
+#include "client/group/consumer_admin.h"
+#include "program/stdio/listing.h"
+
+#define RECORD_ROW_KEY 6 /* the index of that column */
+#define RECORD_ROW_COLUMNS 8 /* with the end of the table */
+
+extern const struct column group_rows_columns[];
+/* The columns of failed or delayed records. The caller must read a record to fill in its key. */
+void group_rows_record_columns(bool is_delayed, bool has_key, struct column out[RECORD_ROW_COLUMNS]);
+
+/* These two describe admin->group. */
+void group_rows_put(const struct consumer_admin *admin, struct listing *listing);
+/* Sets the cells of one of its records, without ending the row. Returns false if the listing omits that record. */
+bool group_rows_fill_record(const struct consumer_admin *admin, const struct checkpoint_record *record, bool is_delayed,
+	struct listing *listing);
+
+#endif

@@ -1,0 +1,193 @@
+/* command_slot.c - see command_slot.h. */
+#include "program/lease/command_slot.h"
+
+#include <sys/mman.h>
+
+#include "program/lease/record_argument.h"
+#include "program/options/exit.h"
+#include "program/stdio/command.h"
+#include "core/base/memory.h"
+
+void command_slot_init(struct command_slot *slot, const struct slot_command *command)
+{
+	*slot = (struct command_slot){.command = command};
+	if (command->style->protocol != WORKER_NONE)
+		slot->persistent = persistent_command_new(runtime_loop(command->runtime), command->argv,
+			command->style->protocol, command->grace);
+}
+
+void command_slot_stop(struct command_slot *slot)
+{
+	lease_supervisor_stop(&slot->leased);
+	persistent_command_close(slot->persistent);
+}
+
+void command_slot_fini(struct command_slot *slot)
+{
+	lease_supervisor_close(&slot->leased);
+	persistent_command_free(slot->persistent);
+	slot->persistent = NULL;
+}
+
+static int start_guarded(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input)
+{
+	if (job->output != NULL) {
+		*job->output = memfd_create("output", MFD_CLOEXEC);
+		if (*job->output < 0)
+			return command_failed(argv[0]);
+	}
+	lease_supervisor_start(&slot->leased, runtime_loop(slot->command->runtime),
+		&(struct guardian_options){.argv = argv,
+			.input = &input,
+			.output = job->output,
+			.lease_until = job->stop_at,
+			.grace = slot->command->grace,
+			.has_strict_grace = true,
+			.may_spare = job->may_spare});
+	return 0;
+}
+
+static int start_process(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input)
+{
+	struct runtime *runtime = slot->command->runtime;
+	int status = 0;
+
+	if (job->stop_at != MSEC_NEVER)
+		return start_guarded(slot, job, argv, input);
+	slot->child = job->output != NULL ? command_start_answering(runtime, argv, &input, job->output, &status)
+					  : command_start(runtime, argv, &input, &status);
+	return slot->child != NULL ? 0 : status;
+}
+
+int command_slot_start(struct command_slot *slot, const struct slot_job *job)
+{
+	slot->refusal = NULL;
+	if (slot->persistent != NULL) {
+		persistent_command_start(slot->persistent, &job->work, job->stop_at);
+		return 0;
+	}
+	if (!slot->command->style->argument)
+		return start_process(slot, job, slot->command->argv, job->work.data);
+	char **argv = record_argument_append(slot->command->argv, job->work.data, &slot->refusal);
+	int status = argv != NULL ? start_process(slot, job, argv, bytes_of_text("")) : 0;
+
+	memory_free(argv);
+	return status;
+}
+
+void command_slot_refuse(struct command_slot *slot, const char *reason)
+{
+	slot->refusal = reason;
+}
+
+void command_slot_append(struct command_slot *slot, const struct worker_job *job)
+{
+	persistent_command_append(slot->persistent, job);
+}
+
+static bool reap_child(struct command_slot *slot, struct guardian_end *end)
+{
+	*end = (struct guardian_end){.status = 0};
+	if (!child_has_ended(slot->child, &end->status))
+		return false;
+	if (end->status == 0 && slot->stop_signal != 0) /* as under a guardian */
+		end->status = 128 + slot->stop_signal;
+	slot->stop_signal = 0;
+	end->reading = child_reading_of(slot->child);
+	child_free(slot->child);
+	slot->child = NULL;
+	return true;
+}
+
+static bool has_ended(struct command_slot *slot, msec stop_at, struct guardian_end *end)
+{
+	if (slot->refusal != NULL) {
+		*end = (struct guardian_end){.status = EXIT_DATA};
+		return true;
+	}
+	if (slot->persistent != NULL) {
+		persistent_command_renew(slot->persistent, stop_at);
+		return persistent_command_turn(slot->persistent, end);
+	}
+	if (slot->child != NULL)
+		return reap_child(slot, end);
+	lease_supervisor_renew(&slot->leased, stop_at);
+	if (!lease_supervisor_turn(&slot->leased))
+		return false;
+	*end = slot->leased.end;
+	return true;
+}
+
+/* Status 0 would also acknowledge the jobs that the command has not read. */
+bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_end *end)
+{
+	if (!has_ended(slot, stop_at, end))
+		return false;
+	if (slot->command->style->batch.size > 0 && end->status == 0 && !end->lease_was_over &&
+		end->reading != CHILD_READ_ALL) {
+		slot->refusal = "the command did not read its whole batch";
+		end->status = EXIT_DATA;
+	}
+	return true;
+}
+
+bool command_slot_sweep(struct command_slot *slot, bool spares)
+{
+	if (slot->leased.phase != LEASE_SUPERVISOR_IDLE && !lease_supervisor_dismiss(&slot->leased, spares))
+		return false;
+	lease_supervisor_close(&slot->leased);
+	return true;
+}
+
+void command_slot_renew(struct command_slot *slot, msec stop_at)
+{
+	if (slot->persistent != NULL)
+		persistent_command_renew(slot->persistent, stop_at);
+}
+
+void command_slot_idle_turn(struct command_slot *slot)
+{
+	struct guardian_end end;
+
+	if (slot->persistent != NULL)
+		(void)persistent_command_turn(slot->persistent, &end);
+}
+
+void command_slot_signal(struct command_slot *slot, int signal_number)
+{
+	int status;
+
+	if (slot->persistent != NULL) {
+		persistent_command_signal(slot->persistent, signal_number);
+	} else if (slot->child == NULL) {
+		slot->leased.signal = signal_number;
+	} else if (!child_has_ended(slot->child, &status)) {
+		child_signal(slot->child, signal_number);
+		slot->stop_signal = signal_number;
+	}
+}
+
+msec command_slot_deadline(const struct command_slot *slot)
+{
+	return slot->persistent != NULL ? persistent_command_deadline(slot->persistent) : MSEC_NEVER;
+}
+
+const char *command_slot_cause(const struct command_slot *slot)
+{
+	return slot->refusal == NULL && slot->persistent != NULL ? persistent_command_failure(slot->persistent) : slot->refusal;
+}
+
+/* A record that a batch refuses is rejected: each further attempt would end the same way. */
+struct work_failure command_slot_failure(const struct command_slot *slot, int status)
+{
+	struct work_failure failure = WORK_FAILURE(status);
+
+	if (slot->refusal != NULL) {
+		failure.error = bytes_of_text(slot->refusal);
+		failure.is_rejected = slot->command->style->batch.size > 0;
+	} else if (slot->persistent != NULL) {
+		failure = worker_failure_of(persistent_command_reply(slot->persistent), status);
+	}
+	failure.is_rejected |= command_style_rejects(slot->command->style, status);
+	return failure;
+}

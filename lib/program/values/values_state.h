@@ -1,0 +1,28 @@
+/*
+ * values_state.h - the member "mosaik" of a line of `dump`, which holds the state of an entry (collections/export.h).
+ *
+ *      {"ttl_ms":4200}                                       map, set: the remaining TTL
+ *      {"state":"leased"}                                    map, set: written with --while
+ *      {"state":"delayed","attempts":2,"delay_ms":8000}      pqueue: the state is ready, running, delayed or failed
+ *      {}                                                    no state, where values_state_is_required
+ */
+#ifndef CMD_VALUES_STATE_H
+#define CMD_VALUES_STATE_H
+
+#include "program/values/values.h"
+#include "stores/collections/export.h"
+
+/* Whether `ls` prints each entry as one unescaped text, which could look like a line of `dump` without this member. */
+bool values_state_is_required(const struct collection_shape *shape);
+
+/* Appends the member to the open object at the end of *out, if the entry has a state or the member is required. */
+void values_state_add(const struct collection_shape *shape, const struct entry_state *state, struct buffer *out);
+
+/*
+ * Reads the member's value, which is in the stored form of values/document.h. If it is empty or null, *out is all zero.
+ * ERROR_BAD_TEXT: it is invalid, or has a member that this kind of store would drop; `problem` has the reason.
+ */
+MUST_CHECK enum error values_state_read(enum collection_kind kind, struct bytes json, struct entry_state *out,
+	char problem[VALUES_PROBLEM_SIZE]);
+
+#endif

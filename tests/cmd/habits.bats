@@ -56,13 +56,13 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 }
 
 @test "the launcher knows where the verb of every program belongs" {
-	local listed=$BATS_TEST_DIRNAME/../lint/listed verb
+	local listed=$BATS_TEST_DIRNAME/interface.txt verb
 	while read -r verb; do
 		[ ! -e "$MOSAIK_BIN/mosaik-$verb" ] || continue
 		run -64 mosaik "$verb"
 		[[ $output =~ \'mosaik\ ([a-z]+)\ ([a-z-]+) ]]
-		grep -qxE "mosaik-(${BASH_REMATCH[1]} subcommand ${BASH_REMATCH[2]}|${BASH_REMATCH[2]} subcommand $verb)" "$listed"
-	done < <(awk '$1 != "mosaik" && $2 == "subcommand" && $3 !~ /^(tail|pub)$/ && !seen[$3]++ { print $3 }' "$listed")
+		grep -qxE "mosaik-(${BASH_REMATCH[1]} subcommand ${BASH_REMATCH[2]}|${BASH_REMATCH[2]} subcommand $verb)(: .*)?" "$listed"
+	done < <(awk -F '[ :]' '$1 != "mosaik" && $2 == "subcommand" && $3 !~ /^(tail|pub)$/ && !seen[$3]++ { print $3 }' "$listed")
 }
 
 @test "a missing store names the command that creates it" {

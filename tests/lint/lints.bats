@@ -312,7 +312,6 @@ program() { # LISTING
 	echo 'int main(void) { return 0; }' >cmd/mosaik-x/main.c
 	printf '#!/bin/sh\n[ "$1" != -h ] || exec echo usage\ncat <<END\n%s\nEND\n' "$1" >B/bin/mosaik-x
 	chmod +x B/bin/mosaik-x
-	sed 's/^/mosaik-x /' <<<"$1" >tests/lint/listed
 	printf '.Bl -tag\n.It Fl n , Fl -network Ar NAME\n.It Fl -no-local\n.It Cm put Ar KEY\n.El\n' >man/mosaik-x.1
 	echo 'complete -W "-n --network --no-local put" mosaik-x' >completions/bash/mosaik-x
 	printf '#compdef mosaik-x\n_arguments {-n,--network}"[net]" --no-local\nput\n' >completions/zsh/_mosaik-x
@@ -360,20 +359,9 @@ program() { # LISTING
 	sees options 'man/mosaik-x.1: no item for --no-local'
 	[[ $output == *"does not mention the subcommand put"* ]]
 	for file in cmd/*-x B/bin/* man/*-x.1 completions/*/*; do mv "$file" "${file/mosaik-x/mosaik-map}"; done
-	sed -i s/mosaik-x/mosaik-map/ tests/lint/listed
 	passes options
 	echo '.It Fl -gone' >>man/mosaik-store.1
 	sees options 'man/mosaik-store.1: describes --gone'
-}
-
-@test "options: what scripts rely on stays" {
-	program $'-n --network NAME\n--no-local\nsubcommand put'
-	echo 'mosaik-x subcommand take' >>tests/lint/listed
-	sees options "mosaik-x --list-options: no longer prints 'subcommand take'"
-	sed -i '/take/d' tests/lint/listed
-	program $'-n --network NAME\n--no-local\nsubcommand put'
-	echo 'mosaik-y -h --help' >>tests/lint/listed
-	sees options 'mosaik-y: is in tests/lint/listed, and there is no such program'
 }
 
 @test "options: -h answers, and fits a terminal" {

@@ -5,6 +5,12 @@
 
 #define KEPT_SHARE 10
 #define DISK_KEPT_MIN (UINT64_C(16) << 20) /* bytes */
+#define DISK_COUNTED_MAX (UINT64_C(50) << 30) /* bytes; a share of a larger disk would keep far more than stores need */
+
+static uint64_t share_of_disk(const struct pool_room *room, uint64_t divisor)
+{
+	return u64_min(room->disk_size, DISK_COUNTED_MAX) / divisor;
+}
 
 static bool has_room(const struct pool_room *room)
 {
@@ -13,7 +19,7 @@ static bool has_room(const struct pool_room *room)
 
 static bool is_tight(const struct pool_room *room)
 {
-	return room->disk_free < room->disk_size / 5 || room->memory_used > room->memory_budget - room->memory_budget / 5;
+	return room->disk_free < share_of_disk(room, 5) || room->memory_used > room->memory_budget - room->memory_budget / 5;
 }
 
 enum pool_standing pool_room_standing(const struct pool_room *room, enum pool_standing standing)
@@ -30,13 +36,13 @@ static uint64_t memory_for_copies(const struct pool_room *room)
 
 struct pool_size pool_room_for_copies(const struct pool_room *room)
 {
-	return (struct pool_size){u64_less(room->disk_free, room->disk_size / KEPT_SHARE + POOL_DISK_NEEDED),
+	return (struct pool_size){u64_less(room->disk_free, share_of_disk(room, KEPT_SHARE) + POOL_DISK_NEEDED),
 		u64_less(memory_for_copies(room), room->memory_used)};
 }
 
 bool pool_room_is_exhausted(const struct pool_room *room)
 {
-	return room->disk_free < u64_max(room->disk_size / KEPT_SHARE, DISK_KEPT_MIN) ||
+	return room->disk_free < u64_max(share_of_disk(room, KEPT_SHARE), DISK_KEPT_MIN) ||
 		room->memory_used > memory_for_copies(room);
 }
 

@@ -18,7 +18,7 @@ struct pool_room {
 
 /* Returns `standing`, or STANDING_FULL or STANDING_TIGHT if the room is not enough for it. */
 enum pool_standing pool_room_standing(const struct pool_room *room, enum pool_standing standing);
-/* What copies may still fill. They leave a tenth of the disk and of the memory budget to the host's other stores. */
+/* What copies may still fill. They leave a tenth of the memory budget and of the disk, at most 5 GiB, to other stores. */
 struct pool_size pool_room_for_copies(const struct pool_room *room);
 bool pool_room_is_exhausted(const struct pool_room *room); /* that tenth is in use, so a joining copy must go */
 /* Each change of a note sends the whole card to every node, so a published size changes only by more than a quarter. */

@@ -46,6 +46,21 @@ static void copies_leave_a_tenth_to_the_other_stores(void **unused)
 	assert_true(pool_room_is_exhausted(&room));
 }
 
+static void a_large_disk_keeps_a_fixed_amount(void **unused)
+{
+	struct pool_room room = empty;
+
+	(void)unused;
+	room.disk_size = 4000 * GIGA;
+	room.disk_free = 11 * GIGA;
+	assert_int_equal(pool_room_standing(&room, STANDING_OPEN), STANDING_OPEN);
+	assert_true(pool_room_for_copies(&room).disk > 5 * GIGA && !pool_room_is_exhausted(&room));
+	room.disk_free = 10 * GIGA;
+	assert_int_equal(pool_room_standing(&room, STANDING_OPEN), STANDING_TIGHT);
+	room.disk_free = 5 * GIGA;
+	assert_true(pool_room_is_exhausted(&room));
+}
+
 static void a_target_gives_up_only_a_copy_that_its_store_does_not_need(void **unused)
 {
 	const struct pool_self self = {.peer = {{1}}, .name = "a", .run = 1};
@@ -109,6 +124,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_filling_host_refuses_moves_first_and_new_stores_last),
 		cmocka_unit_test(copies_leave_a_tenth_to_the_other_stores),
+		cmocka_unit_test(a_large_disk_keeps_a_fixed_amount),
 		cmocka_unit_test(a_target_gives_up_only_a_copy_that_its_store_does_not_need),
 		cmocka_unit_test(a_new_copy_is_given_up_whatever_the_record_says),
 	};

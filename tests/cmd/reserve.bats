@@ -19,7 +19,8 @@ stream() { mosaik-stream "$@" -w "$(scaled 60)" -W "$(scaled 60)"; }
 megabytes() { seq -f %09999g $(($1 * 100)); }
 fill() { run ! dd if=/dev/zero of=disk/filler bs=1M oflag=append conv=notrunc; }
 has_reserve() { [ "$(find d/ -name reserve -printf '%P %s')" = "reserve $((32 << 20))" ]; }
-are_all() { for name in "${streams[@]}"; do [ "$(stream info "$name" -o state)" = "$1" ] || return; done; } # STATE
+has_started() { state=$(stream info "$1" -o state) && [ "$state" != starting ]; } # STREAM: sets state
+are_all() { for name in "${streams[@]}"; do eventually has_started "$name" && [ "$state" = "$1" ] || return; done; } # STATE
 
 @test "on a full disk, all streams stop together, elect a leader and trim, although another writer takes each free byte" {
 	small_disk 96m

@@ -8,7 +8,7 @@ import json
 import os
 import sys
 
-PERMISSIONS = ["", "all", "metrics", "status", "read:*/*", "write:*/*", "work:*/*", "serve:*/*", "peek:*/*",
+PERMISSIONS = ["all", "metrics", "status", "read:*/*", "write:*/*", "work:*/*", "serve:*/*", "peek:*/*",
                "read:*/other write:*/other work:*/other serve:*/other"]
 VERBS = {
     "read": "get has ttl len ls keys values index-of min max watch info read mark",
@@ -62,16 +62,16 @@ def sufficient(method: str, path: str) -> set[str]:
 
 
 def main() -> None:
-    document = json.load(send("GET", "/v1/openapi.json", "Bearer " + token("")).getresponse())
+    document = json.load(send("GET", "/v1/openapi.json", "Bearer " + token("all")).getresponse())
     assert len(document["paths"]) > 100
     for template, item in document["paths"].items():
         method, path = next(iter(item)).upper(), template.format(name="s")
         for permission in PERMISSIONS:
-            expected = permission in sufficient(method, path) | {"", "all"}
+            expected = permission in sufficient(method, path) | {"all"}
             basic = base64.b64encode(f"user:{token(permission)}".encode()).decode()
             for authorization in "Bearer " + token(permission), "Basic " + basic:
                 assert is_admitted(method, path, authorization) == expected, (path, permission)
-    refusal = send("GET", "/metrics", "Basic " + base64.b64encode(token("").encode()).decode()).getresponse()
+    refusal = send("GET", "/metrics", "Basic " + base64.b64encode(token("all").encode()).decode()).getresponse()
     assert (refusal.status, refusal.headers["WWW-Authenticate"]) == (401, "Bearer")
 
 

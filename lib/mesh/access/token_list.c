@@ -80,8 +80,6 @@ static bool add_line(struct token_list *list, struct bytes line, struct token_fa
 		buffer_append(&grant->permissions, word);
 		buffer_append(&grant->permissions, bytes_of_text(" "));
 	}
-	if (grant->permissions.size == 0)
-		buffer_append(&grant->permissions, bytes_of_text("all "));
 	return true;
 }
 
@@ -97,10 +95,22 @@ static struct bytes take_line(struct bytes *text)
 
 bool token_list_parse(struct bytes text, struct token_list *out, struct token_fault *fault)
 {
+	size_t bare_line = 0; /* the first whose token has no permission */
+
 	*out = (struct token_list){.count = 0};
-	for (fault->line = 1; text.size > 0; fault->line++)
+	for (fault->line = 1; text.size > 0; fault->line++) {
 		if (!add_line(out, take_line(&text), fault))
 			return false;
+		if (bare_line == 0 && out->count > 0 && out->grant[out->count - 1].permissions.size == 0)
+			bare_line = fault->line;
+	}
+	/* Among other tokens, a heading or a line whose permissions are commented out would allow everything. */
+	if (bare_line > 0 && out->count > 1) {
+		*fault = (struct token_fault){bare_line, 2, "each of several tokens needs a permission; 'all' allows everything"};
+		return false;
+	}
+	if (bare_line > 0)
+		buffer_append(&out->grant[0].permissions, bytes_of_text("all "));
 	*fault = (struct token_fault){.text = "it has no token; a line that starts with # is a comment"};
 	return out->count > 0;
 }

@@ -3,7 +3,7 @@
  *
  *      line = TOKEN [PERMISSION...] [# comment]
  *
- * A permission is one of permission.h, TOKEN_METRICS or TOKEN_STATUS. A token without any has `all`.
+ * A permission is one of permission.h, TOKEN_METRICS or TOKEN_STATUS. Only a sole token may have none, and then has `all`.
  * A comment starts at a # that begins a line or follows white space.
  */
 #ifndef ACCESS_TOKEN_LIST_H

@@ -19,7 +19,7 @@ static void a_token_has_the_permissions_of_its_line(void **state)
 	struct token_list list;
 
 	(void)state;
-	assert_true(token_list_parse(bytes_of_text("# tokens\r\n\r\n " ONE " # read:map/conf\r" TWO
+	assert_true(token_list_parse(bytes_of_text("# tokens\r\n\r\n " ONE " all # the operator\r" TWO
 						   "\twrite:stream/hooks  read:map/*\r\n" THREE " metrics"),
 		&list, &fault));
 	const struct token_grant *one = token_list_find(&list, bytes_of_text(ONE));
@@ -58,6 +58,8 @@ static void a_fault_names_its_line_and_word(void **state)
 		{"TOKEN=" ONE, "NAME=", 1, 1},
 		{"TOKEN=" THREE, "NAME=", 1, 1},
 		{ONE " read:map/a, read:map/b", "comma", 1, 2},
+		{"the-tokens-of-the-production-webhooks\n" ONE " metrics\n", "needs a permission", 1, 2},
+		{ONE " metrics\n\n" TWO " # read:map/conf\n# end\n", "needs a permission", 3, 2},
 		{ONE " work:pqueue/jobs", "only to streams", 1, 2},
 		{ONE "\n\twrite:stream/a-name-that-is-long-enough\n", "same line", 2, 1},
 	};

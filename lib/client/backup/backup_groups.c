@@ -25,7 +25,7 @@ bool backup_groups_has_losses(struct bytes item, uint64_t first)
 static void forget_holders(struct group_checkpoint *group)
 {
 	group->members = 0;
-	group->lessees = bytes_of(NULL, 0);
+	group->lessees = group->hosts = bytes_of(NULL, 0);
 	for (size_t i = 0; i < group->records.count; i++) {
 		struct checkpoint_record *record = &group->records.record[i];
 
@@ -33,6 +33,8 @@ static void forget_holders(struct group_checkpoint *group)
 			record->state = CHECKPOINT_OPEN;
 		if (record->state != CHECKPOINT_WAITING)
 			record->holder = 0;
+		record->attempts -= record->shared; /* so that a stream can take it before the end of its upgrade */
+		record->shared = 0;
 	}
 }
 

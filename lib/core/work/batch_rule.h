@@ -1,8 +1,8 @@
 /*
  * batch_rule.h - which records share one run of a command, for the jobs of a queue and the records of a consumer group.
  *
- * A failed batch uses an attempt of each of its records. Each further attempt halves the batch, and the last one runs alone.
- * So a record can only fail for good in a run of its own.
+ * Each failed run halves the next batch of its records, and a record's last attempt runs alone. So a record can only fail for
+ * good in a run of its own. attempt_rule.h decides which runs count.
  *
  * A worker adds its records in order, until one is refused. That record begins the next batch.
  */
@@ -37,8 +37,8 @@ struct work_batch { /* starts zeroed; the caller may read `count` and `is_full` 
 };
 
 /*
- * Returns how many records the batch of a record's next attempt may have, from 1 to `size`. attempts_used: those that have
- * failed. attempts_max: the effective limit; 0 or RETRY_UNLIMITED: none.
+ * Returns how many records the batch of a record's next attempt may have, from 1 to `size`. attempts_used: its failed runs.
+ * attempts_max: from attempt_limit; 0 or RETRY_UNLIMITED: none.
  */
 uint64_t batch_limit(uint64_t size, uint64_t attempts_used, uint64_t attempts_max);
 

@@ -11,12 +11,18 @@
 #include "streams/records/criteria.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
+#include "core/work/attempt_rule.h"
+#include "streams/ledger/member_hosts.h"
 
 #define RUN_SIZE 26
+#define STATE_BITS 3 /* the lowest of a run's state; the shared runs are above them */
 
-enum format { FORMAT_UNKNOWN, FORMAT_PLAIN, FORMAT_WITH_MODE, FORMAT_WITH_POLICY };
+static_assert(SHARED_RUNS_MAX << STATE_BITS <= UINT8_MAX, "a run has one byte for both");
 
-static const size_t fields_of[] = {[FORMAT_PLAIN] = 9, [FORMAT_WITH_MODE] = 10, [FORMAT_WITH_POLICY] = 14};
+enum format { FORMAT_UNKNOWN, FORMAT_PLAIN, FORMAT_WITH_MODE, FORMAT_WITH_POLICY, FORMAT_WITH_HOSTS };
+
+static const size_t fields_of[] = {
+	[FORMAT_PLAIN] = 9, [FORMAT_WITH_MODE] = 10, [FORMAT_WITH_POLICY] = 14, [FORMAT_WITH_HOSTS] = 15};
 
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record)
 {
@@ -50,7 +56,7 @@ void checkpoint_records_fini(struct checkpoint_records *records)
 static bool continues(const struct checkpoint_record *last, const struct checkpoint_record *record)
 {
 	return record->offset == last->offset + 1 && record->holder == last->holder && record->attempts == last->attempts &&
-		record->status == last->status && record->state == last->state;
+		record->status == last->status && record->state == last->state && record->shared == last->shared;
 }
 
 static void put_run(struct buffer *out, const struct checkpoint_record *record, uint64_t count)
@@ -67,7 +73,8 @@ static void put_run(struct buffer *out, const struct checkpoint_record *record, 
 
 static void put_packed_run(struct buffer *out, const struct checkpoint_record *record, uint64_t count, uint64_t previous_end)
 {
-	const uint64_t detail[] = {record->holder, record->attempts, record->status, record->state};
+	const uint64_t detail[] = {record->holder, record->attempts, record->status,
+		(uint64_t)record->shared << STATE_BITS | record->state};
 	bool has_detail = (detail[0] | detail[1] | detail[2] | detail[3]) != 0;
 
 	cbor_put_uint(out, record->offset - previous_end);
@@ -104,10 +111,10 @@ static void put_records(struct buffer *out, const struct group_checkpoint *check
 /* Starts to read a checkpoint. */
 static enum format get_format(struct cbor *in, struct bytes stored)
 {
-	size_t fields = cbor_init_list(in, stored, fields_of[FORMAT_WITH_POLICY]);
+	size_t fields = cbor_init_list(in, stored, fields_of[FORMAT_WITH_HOSTS]);
 	uint64_t format = cbor_uint(in);
 
-	return format <= FORMAT_WITH_POLICY && fields == fields_of[format] ? (enum format)format : FORMAT_UNKNOWN;
+	return format <= FORMAT_WITH_HOSTS && fields == fields_of[format] ? (enum format)format : FORMAT_UNKNOWN;
 }
 
 bool checkpoint_has_mode(struct bytes stored)
@@ -124,7 +131,7 @@ uint64_t checkpoint_needs(struct bytes stored)
 
 	(void)cbor_text(&in);
 	return (format >= FORMAT_WITH_MODE ? SKILL_GATE : 0) | (format >= FORMAT_WITH_POLICY ? SKILL_V0_8 : 0) |
-		criteria_needs(cbor_bytes(&in));
+		(format >= FORMAT_WITH_HOSTS ? SKILL_V0_9 : 0) | criteria_needs(cbor_bytes(&in));
 }
 
 static int compare_offset(const void *offset, const void *record)
@@ -155,6 +162,11 @@ void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct 
 /* The oldest format that can hold it. */
 static enum format format_for(const struct group_checkpoint *checkpoint, struct bytes errors)
 {
+	if (checkpoint->hosts.size > 0)
+		return FORMAT_WITH_HOSTS;
+	for (size_t i = 0; i < checkpoint->records.count; i++)
+		if (checkpoint->records.record[i].shared > 0)
+			return FORMAT_WITH_HOSTS;
 	if (checkpoint->mode.retry.backoff.first != 0 || checkpoint->is_on_hold || errors.size > 0 ||
 		checkpoint->receipts.size > 0)
 		return FORMAT_WITH_POLICY;
@@ -191,6 +203,8 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 		cbor_put_bytes(out, buffer_bytes(&errors));
 		cbor_put_bytes(out, checkpoint->receipts);
 	}
+	if (format >= FORMAT_WITH_HOSTS)
+		cbor_put_bytes(out, checkpoint->hosts);
 	buffer_fini(&errors);
 }
 
@@ -207,10 +221,12 @@ static bool get_records(struct bytes runs, enum format format, struct group_chec
 			.holder = bytes_get_be64(run + 8),
 			.attempts = bytes_get_be32(run + 20),
 			.status = run[24],
-			.state = run[25]};
+			.state = run[25] % (1 << STATE_BITS),
+			.shared = run[25] >> STATE_BITS};
 
 		if (record.offset < end || record.offset > cursor || count > cursor - record.offset ||
-			count > CHECKPOINT_RECORDS_MAX - out->count || record.state > state_max)
+			count > CHECKPOINT_RECORDS_MAX - out->count || record.state > state_max ||
+			record.shared > (format >= FORMAT_WITH_HOSTS ? record.attempts : 0))
 			return false;
 		if (count == 0) {
 			checkpoint->lost = u64_min(record.holder, INT64_MAX);
@@ -294,9 +310,12 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 		checkpoint.errors = cbor_bytes(&in);
 		checkpoint.receipts = cbor_bytes(&in);
 	}
+	if (format >= FORMAT_WITH_HOSTS)
+		checkpoint.hosts = cbor_bytes(&in);
 	if (!(has_mode ? get_packed_records : get_records)(runs, format, &checkpoint) || cbor_end(&in) != OK ||
 		!failure_texts_are_valid(checkpoint.errors) || checkpoint.receipts.size > CHECKPOINT_RECEIPTS_MAX ||
-		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !checkpoint_is_filter(checkpoint.criteria)) {
+		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !checkpoint_is_filter(checkpoint.criteria) ||
+		!member_hosts_are_valid(checkpoint.hosts)) {
 		checkpoint_records_fini(&checkpoint.records);
 		return ERROR_MALFORMED;
 	}

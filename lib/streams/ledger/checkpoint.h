@@ -5,16 +5,17 @@
  *      [2, the same fields, the stored mode of group_mode.h]     only with a mode or lessees; it needs the gate
  *      [3, the fields of format 2, backoff, is_on_hold, errors, receipts]
  *                                                                only if one of these is set, or a record waits or is leased
+ *      [4, the fields of format 3, hosts]                        only with hosts, or a record with shared runs
  *
- * Format 3 needs version 0.8. The criteria may need a gate too; see criteria_needs.
+ * Format 3 needs version 0.8, and format 4 version 0.9. The criteria may need a gate too; see criteria_needs.
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
  * A run with the count 0 has `lost` as its holder, and as its attempts the distance from the cursor to `rewound_from`.
  * Version 0.4 ignores that run, and 0.8 its attempts, so neither needs a gate.
  *
- * Many scattered records can wait behind one key, so formats 2 and 3 pack each run. It has two CBOR numbers: the distance
+ * Many scattered records can wait behind one key, so later formats pack each run. It has two CBOR numbers: the distance
  * from the previous run, and twice the count. If 1 is added to that, the holder, attempts, status and state follow as CBOR
- * numbers. A waiting record has its due time in place of the holder.
+ * numbers. A waiting record has its due time in place of the holder. Format 4 adds 8 times the shared runs to the state.
  */
 #ifndef LEDGER_CHECKPOINT_H
 #define LEDGER_CHECKPOINT_H
@@ -39,6 +40,7 @@ struct checkpoint_record {
 	uint32_t attempts;
 	uint8_t status;
 	uint8_t state; /* enum checkpoint_state */
+	uint8_t shared;
 };
 
 /* Sorted by offset. Zero-initialised is empty and valid. */
@@ -52,6 +54,7 @@ struct group_checkpoint {
 	struct bytes label, criteria, lessees;
 	struct bytes errors; /* see failure_texts.h; only those of failed records are encoded */
 	struct bytes receipts; /* of the latest operations, so that a resent one is not repeated; opaque here */
+	struct bytes hosts; /* of the lessees; see member_hosts.h */
 	struct group_mode mode;
 	bool is_on_hold;
 	uint64_t cursor;
@@ -83,7 +86,7 @@ size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t fi
 void checkpoint_records_fini(struct checkpoint_records *records);
 
 bool checkpoint_is_filter(struct bytes encoded); /* it is valid as `criteria` */
-bool checkpoint_has_mode(struct bytes stored); /* it has format 2 or 3; the rest is not checked */
+bool checkpoint_has_mode(struct bytes stored); /* it has format 2 or later; the rest is not checked */
 uint64_t checkpoint_needs(struct bytes stored); /* the capabilities that its format and its filter need */
 void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct buffer *out); /* those that are encoded */
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);

@@ -7,6 +7,7 @@
 #include "core/base/minmax.h"
 #include "core/base/search.h"
 #include "core/wire/cbor.h"
+#include "mesh/discovery/card.h"
 
 #define OPERATION_FIELDS 10
 #define RESULT_FIELDS 6
@@ -103,7 +104,7 @@ enum error group_operation_decode(struct bytes encoded, struct group_operation *
 	struct cbor in;
 
 	cbor_init_array(&in, encoded, OPERATION_FIELDS);
-	read.kind = (enum group_operation_kind)cbor_uint_up_to(&in, OPERATION_REWIND);
+	read.kind = (enum group_operation_kind)cbor_uint_up_to(&in, OPERATION_END_LEASES);
 	read.group = cbor_id(&in);
 	read.after = cbor_uint(&in);
 	read.offset = cbor_uint(&in);
@@ -122,29 +123,37 @@ enum error group_operation_decode(struct bytes encoded, struct group_operation *
 
 void group_result_encode(const struct group_result *result, struct buffer *out)
 {
-	cbor_put_array(out, RESULT_FIELDS);
+	struct bytes hosts = bytes_of_text(result->hosts);
+
+	cbor_put_array(out, RESULT_FIELDS + (hosts.size > 0));
 	cbor_put_uint(out, result->verdict);
 	cbor_put_uint(out, result->records);
 	cbor_put_uint(out, result->lost);
 	cbor_put_uint(out, result->running);
 	cbor_put_bool(out, result->is_on_hold);
 	cbor_put_uint(out, result->lost_members);
+	if (hosts.size > 0)
+		cbor_put_text(out, hosts);
 }
 
 enum error group_result_decode(struct bytes encoded, struct group_result *out)
 {
-	struct group_result read;
+	struct group_result read = {.records = 0};
 	struct cbor in;
+	size_t fields = cbor_init_list(&in, encoded, RESULT_FIELDS + 1);
 
-	cbor_init_array(&in, encoded, RESULT_FIELDS);
 	read.verdict = (enum group_verdict)cbor_uint_up_to(&in, OPERATION_OUTDATED);
 	read.records = cbor_uint(&in);
 	read.lost = cbor_uint(&in);
 	read.running = cbor_uint(&in);
 	read.is_on_hold = cbor_bool(&in);
 	read.lost_members = cbor_uint(&in);
-	if (cbor_end(&in) != OK)
+	struct bytes hosts = fields > RESULT_FIELDS ? cbor_text(&in) : bytes_of_text("");
+
+	if (cbor_end(&in) != OK || fields < RESULT_FIELDS || hosts.size >= sizeof read.hosts ||
+		(fields > RESULT_FIELDS && !card_is_name(hosts)))
 		return ERROR_MALFORMED;
+	memcpy(read.hosts, hosts.data, hosts.size);
 	*out = read;
 	return OK;
 }

@@ -2,7 +2,7 @@
  * group_operation.h - an operator's change to a consumer group of a replicated stream, and its result. All are CBOR arrays.
  *
  *      operation   [kind, group, after, offset, is_for_all, offsets, attempts, first delay, last delay, flags]
- *      result      [verdict, records, lost, running, is_on_hold, lost members]
+ *      result      [verdict, records, lost, running, is_on_hold, lost members, hosts]       hosts: only if there are any
  *      receipts    [count, request, records, lost, request, records, lost ...]       the newest first
  *
  * A client resends an operation until it has the result. The group's checkpoint has the receipts of its latest operations, so
@@ -14,6 +14,7 @@
 #include "core/base/id.h"
 #include "core/work/retry_policy.h"
 #include "streams/ledger/checkpoint.h"
+#include "streams/ledger/member_hosts.h"
 #include "streams/ledger/ranges.h"
 
 #define GROUP_RECEIPTS_MAX 16
@@ -28,7 +29,8 @@ enum group_operation_kind {
 	OPERATION_RETRY, /* gives failed records all their attempts again */
 	OPERATION_RETRY_NOW, /* ends the delay of waiting records */
 	OPERATION_DISMISS, /* removes failed records; with is_for_all, also the count of lost ones */
-	OPERATION_REWIND
+	OPERATION_REWIND,
+	OPERATION_END_LEASES /* of stream_lease.h, without an attempt. The leader needs SKILL_V0_9 */
 };
 
 enum group_operation_flag {
@@ -36,7 +38,8 @@ enum group_operation_flag {
 	OPERATION_SPARES_FAILED = 1, /* DISMISS with is_for_all: only the count is cleared. A leader of 0.8 ignores this */
 	OPERATION_CLEARS_ATTEMPTS = 2, /* EDIT: the stream's value applies again */
 	OPERATION_CLEARS_BACKOFF = 4,
-	OPERATION_FLAGS = 7
+	OPERATION_NAMES_HOSTS = 8, /* the result may have `hosts`. The leader needs SKILL_V0_9 */
+	OPERATION_FLAGS = 15
 };
 
 struct group_operation {
@@ -44,7 +47,7 @@ struct group_operation {
 	struct id group;
 	uint64_t after; /* group_receipts_count of a checkpoint that was committed before the first copy was sent */
 	uint64_t offset; /* REWIND */
-	bool is_for_all; /* RETRY, RETRY_NOW and DISMISS; otherwise they apply to `offsets` */
+	bool is_for_all; /* RETRY, RETRY_NOW, DISMISS and END_LEASES; otherwise they apply to `offsets` */
 	struct bytes offsets; /* ascending, as big-endian numbers of 8 bytes; borrowed */
 	struct retry_policy retry; /* EDIT: its unset parts do not change */
 	unsigned flags;
@@ -70,6 +73,7 @@ struct group_result {
 	uint64_t running; /* records that members may be processing; at least 1 if that is unknown */
 	bool is_on_hold;
 	uint64_t lost_members; /* they have not reported their commands since a link ended; each counts 1 in `running` */
+	char hosts[HOST_LIST_SIZE]; /* of the members that count in `running`, as far as they are known */
 };
 
 /* The encoders append. */

@@ -25,16 +25,21 @@ size_t lease_table_memory(const struct lease_table *table)
 		table->holders.capacity * sizeof *table->holders.slot + table->expiries.capacity * sizeof(struct heap_node *);
 }
 
+static struct record_holder *find_holder(const struct lease_table *table, uint64_t id)
+{
+	return number_table_get(&table->holders, stream_holder_identity(id));
+}
+
 struct record_lease *lease_table_add(struct lease_table *table, uint64_t id, struct open_record *record)
 {
-	struct record_holder *holder = number_table_get(&table->holders, id);
+	struct record_holder *holder = find_holder(table, id);
 	struct record_lease *lease = memory_new(sizeof *lease);
 
 	if (holder == NULL) {
 		holder = memory_new(sizeof *holder);
-		holder->id = id;
+		holder->id = stream_holder_identity(id);
 		list_init(&holder->leases);
-		number_table_put(&table->holders, id, holder);
+		number_table_put(&table->holders, holder->id, holder);
 	}
 	holder->added++;
 	lease->holder = holder;
@@ -46,7 +51,7 @@ struct record_lease *lease_table_add(struct lease_table *table, uint64_t id, str
 
 void lease_table_start(struct lease_table *table, msec now, struct record_lease *lease)
 {
-	heap_set(&table->expiries, &lease->expiry, (uint64_t)(now + stream_holder_ttl(lease->holder->id)));
+	heap_set(&table->expiries, &lease->expiry, (uint64_t)(now + stream_holder_ttl(lease->record->member)));
 }
 
 void lease_table_remove(struct lease_table *table, struct record_lease *lease)
@@ -62,7 +67,7 @@ void lease_table_remove(struct lease_table *table, struct record_lease *lease)
 /* A claim has at most STREAM_LEASES_MAX records, and callers usually report them in order. */
 struct record_lease *lease_table_find(const struct lease_table *table, uint64_t id, uint64_t offset)
 {
-	const struct record_holder *holder = number_table_get(&table->holders, id);
+	const struct record_holder *holder = find_holder(table, id);
 
 	if (holder == NULL)
 		return NULL;
@@ -74,7 +79,7 @@ struct record_lease *lease_table_find(const struct lease_table *table, uint64_t 
 
 struct record_lease *lease_table_first_of(const struct lease_table *table, uint64_t id)
 {
-	const struct record_holder *holder = number_table_get(&table->holders, id);
+	const struct record_holder *holder = find_holder(table, id);
 
 	return holder != NULL ? LIST_OF(holder->leases.next, struct record_lease, place) : NULL;
 }
@@ -129,7 +134,7 @@ msec dropped_leases_end(struct dropped_leases *dropped, struct bytes leases)
 		struct dropped_lease *lease = bsearch(&(struct dropped_lease){.offset = ended.offset}, dropped->lease,
 			dropped->count, sizeof *lease, compare_offsets);
 
-		if (lease != NULL && lease->holder == ended.holder)
+		if (lease != NULL && lease->holder == stream_holder_identity(ended.holder))
 			lease->due = 0;
 	}
 	for (size_t i = 0; i < dropped->count; i++)

@@ -9,7 +9,7 @@
 #include "streams/ledger/ledger.h"
 
 struct record_holder {
-	uint64_t id;
+	uint64_t id; /* from stream_holder_identity */
 	size_t added; /* leases so far */
 	struct list leases; /* struct record_lease, in the order of the claim */
 };
@@ -30,12 +30,12 @@ struct lease_table { /* zero-initialised is empty */
 void lease_table_fini(struct lease_table *table);
 size_t lease_table_memory(const struct lease_table *table); /* bytes */
 
-/* id: of a holder, valid for stream_holder_ttl. The lease cannot expire before it is started. */
+/* id: of a holder. The lease cannot expire before it is started, and then lasts for the ttl in record->member. */
 struct record_lease *lease_table_add(struct lease_table *table, uint64_t id, struct open_record *record);
 void lease_table_start(struct lease_table *table, msec now, struct record_lease *lease); /* or restarts it */
 void lease_table_remove(struct lease_table *table, struct record_lease *lease); /* frees it */
 
-/* These return NULL if there is none. */
+/* These return NULL if there is none. They ignore the ttl in `id`. */
 struct record_lease *lease_table_find(const struct lease_table *table, uint64_t id, uint64_t offset);
 struct record_lease *lease_table_first_of(const struct lease_table *table, uint64_t id);
 struct record_lease *lease_table_next_due(const struct lease_table *table, msec *due); /* *due is then MSEC_NEVER */

@@ -50,7 +50,7 @@ struct open_record {
 	struct list place;      /* in account.open */
 	uint64_t offset;
 	uint64_t holder;        /* key of the member that had it when its link ended, and may still have it; 0: none */
-	uint32_t attempts;      /* failed attempts */
+	uint32_t attempts;      /* failed runs */
 	uint8_t status;         /* exit status of the last attempt; 0: unknown */
 	bool is_marked;         /* a member may have seen it, so it is marked as redelivered */
 	bool is_suspect;        /* it may have crashed its last member, so it is retried alone. Implies is_marked */
@@ -59,6 +59,7 @@ struct open_record {
 	bool is_held;
 	bool is_leased;         /* it is held, and `member` is a holder of stream_lease.h; a checkpoint stores that */
 	bool is_parked;         /* see key_queues.h */
+	uint8_t shared;         /* of `attempts`, as in work/attempt_rule.h; only a checkpoint stores it */
 	uint8_t head_size;      /* after account_drop_copy: the part of `size` that precedes the content */
 	uint32_t size;          /* of `encoded`, also after account_drop_copy; 0: the record is not loaded */
 	struct key_queue *key_queue; /* NULL: the group has no order, or the record is not loaded */

@@ -74,8 +74,8 @@ static void put_ranges(struct buffer *out, const struct ranges *set)
 static bool continues(const struct open_record *last, const struct open_record *record)
 {
 	return last != NULL && record->offset == last->offset + 1 && record->holder == last->holder &&
-		record->attempts == last->attempts && record->status == last->status && record->is_marked == last->is_marked &&
-		record->is_suspect == last->is_suspect && record->block == last->block;
+		record->attempts == last->attempts && record->shared == last->shared && record->status == last->status &&
+		record->is_marked == last->is_marked && record->is_suspect == last->is_suspect && record->block == last->block;
 }
 
 static uint8_t *put_empty_run(struct buffer *runs, const struct account *group)
@@ -102,7 +102,7 @@ static void put_mode(struct buffer *runs, const struct account *group)
 
 static uint32_t attempts_to_store(const struct account *group, const struct open_record *record)
 {
-	return group->mode.order == ORDER_NONE && record->block != BLOCK_NONE ? 0 : record->attempts;
+	return group->mode.order == ORDER_NONE && record->block != BLOCK_NONE ? 0 : record->attempts - record->shared;
 }
 
 static void put_open(struct buffer *out, const struct account *group)

@@ -33,6 +33,16 @@ msec stream_holder_ttl(uint64_t holder)
 	return ttl >= STREAM_LEASE_TTL_MIN && ttl <= STREAM_LEASE_TTL_MAX ? ttl : 0;
 }
 
+uint64_t stream_holder_with_ttl(uint64_t holder, msec ttl)
+{
+	return stream_holder_new(holder >> TTL_BITS, ttl);
+}
+
+uint64_t stream_holder_identity(uint64_t holder)
+{
+	return holder & ~TTL_MASK;
+}
+
 static void pack(uint8_t out[STREAM_LEASE_SIZE], const struct stream_lease *lease)
 {
 	bytes_put_be64(out, lease->run);
@@ -249,6 +259,11 @@ enum error stream_lease_answer_decode(struct bytes encoded, const struct stream_
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;
+}
+
+enum idle_reason stream_lease_answer_reason(const struct stream_lease_answer *answer)
+{
+	return answer->run <= IDLE_ON_HOLD ? (enum idle_reason)answer->run : IDLE_UNKNOWN;
 }
 
 bool stream_lease_result(const struct stream_lease_request *request, const struct stream_lease_answer *answer, size_t n,

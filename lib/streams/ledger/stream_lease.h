@@ -11,12 +11,15 @@
  * `items` is a byte string. It has one byte for each lease of the request, or for a claim a CBOR sequence of
  * [offset, attempts, is_again, produced, origin, content].
  *
+ * The answer to a claim without records has an enum idle_reason in place of `run`.
+ *
  * Every request may arrive more than once. A holder belongs to one claim, so each new claim needs a new holder.
  */
 #ifndef LEDGER_STREAM_LEASE_H
 #define LEDGER_STREAM_LEASE_H
 
 #include "core/base/id.h"
+#include "core/work/idle_reason.h"
 #include "streams/ledger/group_mode.h"
 
 #define STREAM_LEASES_MAX 1000 /* in one claim, or in one other request */
@@ -35,6 +38,9 @@ struct stream_lease {
 
 uint64_t stream_holder_new(uint64_t random, msec ttl); /* ttl: within the limits above */
 msec stream_holder_ttl(uint64_t holder); /* 0: it is no valid holder */
+/* Returns the same holder with another ttl. A renewal under a longer one extends the lease; the leader needs SKILL_V0_9. */
+uint64_t stream_holder_with_ttl(uint64_t holder, msec ttl);
+uint64_t stream_holder_identity(uint64_t holder); /* equal for every ttl */
 
 void stream_lease_put(struct buffer *leases, const struct stream_lease *lease); /* appends */
 struct stream_lease stream_lease_at(struct bytes leases, size_t n);
@@ -77,7 +83,7 @@ struct stream_lease_request { /* its bytes are borrowed */
 	enum stream_lease_kind kind;
 	struct stream_claim claim; /* CLAIM; CANCEL: only `group` and `holder` */
 	struct bytes leases; /* the other kinds: at least one, from stream_lease_put */
-	struct work_failure failure; /* FAIL; for several leases of claims with several records, that of a batch */
+	struct work_failure failure; /* FAIL: of a batch, if it ends several leases of such claims. RELEASE: only `delay` */
 };
 
 enum stream_lease_verdict {
@@ -121,6 +127,7 @@ void stream_lease_answer_encode(const struct stream_lease_answer *answer, struct
 /* Also checks that the items answer this request. */
 MUST_CHECK enum error stream_lease_answer_decode(struct bytes encoded, const struct stream_lease_request *request,
 	struct stream_lease_answer *out);
+enum idle_reason stream_lease_answer_reason(const struct stream_lease_answer *answer); /* of a claim without records */
 
 void claimed_record_put(struct buffer *items, const struct claimed_record *record);
 bool claimed_record_next(struct bytes *items, struct claimed_record *out); /* false: at the end, or malformed */

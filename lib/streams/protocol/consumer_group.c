@@ -129,6 +129,7 @@ static void crew_free(struct crew *crew)
 	buffer_fini(&crew->commit.encoded);
 	checkpoint_records_fini(&crew->commit.failed);
 	buffer_fini(&crew->commit.errors);
+	buffer_fini(&crew->commit.hosts);
 	buffer_fini(&crew->commit.receipts);
 	queue_fini(&crew->commit.results);
 	record_cursor_fini(&crew->fresh);

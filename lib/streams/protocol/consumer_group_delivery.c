@@ -21,6 +21,7 @@
 #include "core/base/checksum.h"
 #include "core/base/minmax.h"
 #include "core/wire/limits.h"
+#include "core/work/attempt_rule.h"
 
 #define MESSAGE_BYTES (64u * KIB)   /* limit for one message, unless a single record is larger */
 #define HELD_BYTES_MAX (8u * MIB)   /* in flight to a member that runs no commands, plus the growth of its link */
@@ -60,7 +61,7 @@ static void dead_letter(struct crew *crew, struct open_record *record)
 static bool is_exhausted(const struct crew *crew, const struct open_record *record)
 {
 	return record->block != BLOCK_NONE ||
-		(!crew->producer->options.is_leader && record->attempts >= crew_policy(crew).attempts);
+		(!crew->producer->options.is_leader && record->attempts >= crew_run_limit(crew, record));
 }
 
 static void give_up(struct crew *crew, struct open_record *record)
@@ -117,7 +118,14 @@ msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, c
 	if (!unlist(crew, record))
 		return 0;
 	record->is_marked = true;
+	if (failure.status == WORK_POSTPONED) {
+		crew_delay(crew, now, record, failure.delay);
+		return 0;
+	}
 	record->attempts += record->attempts < UINT32_MAX - 1;
+	if (failed->scope != FAILED_ALONE && record->shared < SHARED_RUNS_MAX)
+		record->shared++;
+	policy.attempts = crew_run_limit(crew, record);
 	if (failed->scope != FAILED_ALONE) {
 		/* Its last attempt runs alone, even if the limit was lowered while the batch ran. */
 		record->attempts = (uint32_t)u64_min(record->attempts, policy.attempts - 1);
@@ -126,6 +134,9 @@ msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, c
 	struct retry_decision decision = retry_decide(&policy, record->attempts, &failure);
 
 	if (decision.verdict == RETRY_LATER) {
+		/* The records of a batch return together, or they would not form its halves. */
+		if (crew->producer->options.is_leader && failure.delay == MSEC_NEVER && failed->scope == FAILED_ALONE)
+			decision.delay = attempt_jitter(decision.delay, record->offset, record->attempts);
 		crew_delay(crew, now, record, decision.delay);
 		return now + decision.delay;
 	}
@@ -148,10 +159,12 @@ static const struct member_failure plain_failure = {.failure = {.status = -1, .d
 /* The field `tries` of GIVEN. Unless it is 0, the member marks the records as redelivered. */
 static uint64_t tries_of(const struct subscription *worker, const struct open_record *record)
 {
+	uint64_t shared = worker->link->skills & SKILL_V0_9 ? (uint64_t)record->shared << STREAM_TRIES_SHARED_AT : 0;
+
 	if (record->is_suspect)
-		return STREAM_TRIES_ALONE | record->attempts;
+		return shared | STREAM_TRIES_ALONE | record->attempts;
 	if (record->attempts > 0 || !(record->is_marked || record->stamp.again))
-		return record->attempts;
+		return shared | record->attempts;
 	return worker->work != WORK_UNSAID ? STREAM_TRIES_MARKED : 1;
 }
 
@@ -409,10 +422,8 @@ static struct open_record *first_ready(const struct crew *crew, bool is_retry)
 
 static struct open_record *first_retry_before_last(const struct crew *crew)
 {
-	uint64_t attempts_max = crew_policy(crew).attempts;
-
 	LIST_EACH_OF (struct open_record, record, queue, &crew->ready)
-		if (record->attempts > 0 && record->attempts + UINT64_C(1) < attempts_max)
+		if (record->attempts > 0 && record->attempts + UINT64_C(1) < crew_run_limit(crew, record))
 			return record;
 	return NULL;
 }
@@ -645,7 +656,8 @@ static void take_failure(struct subscription *worker, msec now, struct open_reco
 {
 	worker->is_busy = false;
 	record->is_suspect = false;
-	if (worker->runs_commands && failed->scope != FAILED_BATCH_REST && !failed->failure.is_rejected)
+	if (worker->runs_commands && failed->scope != FAILED_BATCH_REST && !failed->failure.is_rejected &&
+		failed->failure.status != WORK_POSTPONED)
 		(void)breaker_fail(&worker->breaker, now, record->offset);
 	fail(worker, now, record, failed);
 }
@@ -657,7 +669,8 @@ bool crew_hear_failure(struct subscription *worker, msec now, const struct strea
 	if (record == NULL)
 		return false;
 	release(worker, record);
-	record->status = (uint8_t)failed->failed.failure.status;
+	if (failed->kind == STREAM_FAILED)
+		record->status = (uint8_t)failed->failed.failure.status;
 	take_failure(worker, now, record, &failed->failed);
 	return true;
 }

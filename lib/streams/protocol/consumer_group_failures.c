@@ -5,6 +5,7 @@
 #include "streams/protocol/streams_internal.h"
 
 #include "core/base/minmax.h"
+#include "core/work/attempt_rule.h"
 #include "mesh/discovery/catalog.h"
 
 #define PREDECESSOR_WITHIN 5000 /* msec for a member to answer a probe, or for its link to end */
@@ -17,6 +18,11 @@ struct retry_policy crew_policy(const struct crew *crew)
 	struct retry_policy stream = {options->tries_max > 0 ? options->tries_max : RETRY_UNLIMITED, options->backoff};
 
 	return retry_policy_merge(crew->account->mode.retry, retry_policy_merge(stream, retry_policy_of_groups));
+}
+
+uint64_t crew_run_limit(const struct crew *crew, const struct open_record *record)
+{
+	return attempt_limit(crew_policy(crew).attempts, record->shared);
 }
 
 static msec wall_of(const struct crew *crew, msec now)
@@ -126,7 +132,7 @@ static uint64_t unblock(struct crew *crew, enum record_block block, uint64_t max
 		}
 		account_set_block(crew->account, record, block);
 		if (block == BLOCK_NONE)
-			record->attempts = 0;
+			record->attempts = record->shared = 0;
 		if (record->encoded.size > 0)
 			crew_make_ready(crew, record);
 	}

@@ -45,8 +45,9 @@ static bool is_duration(uint64_t key)
 	return key >= STREAM_LEASE_TTL_MIN && key <= STREAM_LEASE_TTL_MAX;
 }
 
-static void store_key(struct crew *crew, uint64_t key)
+static void store_key(struct crew *crew, uint64_t key, struct bytes hosts)
 {
+	member_hosts_put(&crew->commit.hosts, key, member_hosts_find(hosts, key));
 	bytes_put_be64(buffer_extend(&crew->account->lessees, sizeof key), key);
 }
 
@@ -54,16 +55,25 @@ void crew_leases_store(struct crew *crew)
 {
 	size_t listed = crew->roster.entries.count;
 	bool fits = crew->lessees.count + listed <= GROUP_LESSEES_MAX;
+	struct buffer hosts = crew->commit.hosts;
 
+	crew->commit.hosts = (struct buffer){0};
 	buffer_clear(&crew->account->lessees);
 	if (!fits)
 		buffer_append(&crew->account->lessees, group_lessees_unknown());
 	for (size_t i = 0; i < crew->lessees.count; i++)
 		if (fits || is_duration(crew->lessees.slot[i].key))
-			store_key(crew, crew->lessees.slot[i].key);
+			store_key(crew, crew->lessees.slot[i].key, buffer_bytes(&hosts));
 	for (size_t i = 0; fits && i < listed; i++)
-		store_key(crew, crew->roster.entries.slot[i].key);
+		store_key(crew, crew->roster.entries.slot[i].key, buffer_bytes(&hosts));
+	buffer_fini(&hosts);
 	crew->commit.has_new_members = true;
+}
+
+static void store_member(const struct subscription *worker, uint64_t key)
+{
+	member_hosts_put(&worker->crew->commit.hosts, key, crew_member_host(worker));
+	crew_leases_store(worker->crew);
 }
 
 static struct lessee *add_lessee(struct crew *crew, msec now, uint64_t key)
@@ -223,7 +233,7 @@ size_t crew_leases_memory(const struct crew *crew)
 {
 	const struct lessee *waiter = find_waiter(crew);
 
-	return (crew->lessees.count + crew->roster.entries.count) * LESSEE_SIZE +
+	return (crew->lessees.count + crew->roster.entries.count) * LESSEE_SIZE + crew->commit.hosts.capacity +
 		(waiter != NULL ? waiter->awaited.count * sizeof *waiter->awaited.lease : 0);
 }
 
@@ -235,14 +245,16 @@ static void join_roster(struct subscription *worker)
 
 	while (key <= STREAM_LEASE_TTL_MAX || (worker->roster_entry = member_roster_join(&crew->roster, key, serial)) == NULL)
 		key = rng_next(&crew->producer->streams->keys);
-	crew_leases_store(crew);
+	store_member(worker, key);
 }
 
+/* ERROR_REFUSED shows that the member's process has ended, which also ends its commands. */
 static void leave_roster(struct subscription *worker, const struct departure *how)
 {
 	enum roster_departure drop = worker->held_count > 0 ? ROSTER_DROPS_WITH_RECORDS : ROSTER_DROPS_IDLE;
+	bool has_ended = how->has_parted || how->reason == ERROR_REFUSED;
 
-	member_roster_leave(&worker->crew->roster, worker->roster_entry, how->has_parted ? ROSTER_PARTS : drop);
+	member_roster_leave(&worker->crew->roster, worker->roster_entry, has_ended ? ROSTER_PARTS : drop);
 	worker->roster_entry = NULL;
 	crew_leases_store(worker->crew);
 }
@@ -269,7 +281,7 @@ void crew_lease_join(struct subscription *worker, msec now)
 	if (lessee == NULL) {
 		lessee = add_lessee(crew, now, worker->key);
 		lessee->has_reported = true;
-		crew_leases_store(crew);
+		store_member(worker, worker->key);
 	}
 	lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
 	lessee->member = worker;
@@ -392,6 +404,7 @@ msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out)
 			lessee->granted_until = lessee->answer_at + duration;
 			lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
 			lessee->answer_at = MSEC_NEVER;
+			crew_report_reason(member, now, out);
 			subscription_send(member, now,
 				stream_wire_lease(&(struct lease_grant){lessee->request, duration, crew_standing(crew)}), out);
 		}
@@ -417,6 +430,21 @@ uint64_t crew_leases_count_running(const struct crew *crew)
 	TABLE_EACH (const struct lessee, lessee, &crew->lessees)
 		count += lessee->has_reported ? lessee->keys.count - lessee->keys.first : 1;
 	return count;
+}
+
+void crew_leases_list_hosts(const struct crew *crew, char list[HOST_LIST_SIZE])
+{
+	struct bytes hosts = buffer_bytes(&crew->commit.hosts);
+
+	TABLE_EACH (const struct roster_entry, entry, &crew->roster.entries)
+		if (entry->state != ROSTER_PRESENT || entry->carried_links > 0)
+			host_list_add(list, member_hosts_find(hosts, entry->key));
+	for (size_t i = 0; i < crew->lessees.count; i++) {
+		const struct lessee *lessee = crew->lessees.slot[i].value;
+
+		if (!lessee->has_reported || !queue_is_empty(&lessee->keys))
+			host_list_add(list, member_hosts_find(hosts, crew->lessees.slot[i].key));
+	}
 }
 
 bool crew_lease_allows(const struct subscription *worker, msec now)

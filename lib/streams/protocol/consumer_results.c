@@ -8,6 +8,7 @@
 
 #include "core/base/check.h"
 #include "core/wire/limits.h"
+#include "core/work/attempt_rule.h"
 
 #define ANSWER_PART (FRAME_SUBSCRIBE_MAX - 64) /* bytes */
 
@@ -153,7 +154,12 @@ void consumer_fail(struct streams *streams, link_id id, uint64_t sequence, const
 	bool is_assigned = target.source != NULL && dedup_link_is_bound(&target.link->dedup, sequence);
 
 	if (is_assigned) {
-		outbox_send(out, target.source->link->id, stream_wire_failed(sequence, failed));
+		const struct stream_link *link = target.source->link;
+		bool postpones = failed->failure.status == WORK_POSTPONED && (link->skills & SKILL_V0_9);
+
+		outbox_send(out, link->id,
+			postpones ? stream_wire_postpone(sequence, failed->failure.delay)
+				  : stream_wire_failed(sequence, failed));
 		dedup_link_close(&target.link->dedup, sequence);
 	}
 	consumer_done(streams, id, sequence, TASK_FAILED, out);

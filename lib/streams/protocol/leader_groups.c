@@ -63,13 +63,15 @@ static uint8_t state_of(const struct open_record *record)
 }
 
 /* A held record names its member, which gets it back from the next leader. So does one that waits after its link ended. */
-static struct checkpoint_record stored_form(const struct open_record *record)
+static struct checkpoint_record stored_form(const struct crew *crew, const struct open_record *record)
 {
+	uint8_t shared = crew->producer->storable & SKILL_V0_9 ? record->shared : 0; /* otherwise those runs are forgotten */
 	struct checkpoint_record stored = {.offset = record->offset,
 		.holder = record->is_held ? record->member : record->holder,
-		.attempts = record->attempts,
+		.attempts = record->attempts - record->shared + shared,
 		.status = record->status,
-		.state = state_of(record)};
+		.state = state_of(record),
+		.shared = shared};
 
 	if (open_record_waits(record) && stored.holder == 0 && stored.state == CHECKPOINT_OPEN) {
 		stored.state = CHECKPOINT_WAITING;
@@ -88,7 +90,7 @@ void crew_list_records(const struct crew *crew, struct checkpoint_records *out)
 
 		while (at < failed->count && failed->record[at].offset < record->offset)
 			checkpoint_records_add(out, failed->record[at++]);
-		checkpoint_records_add(out, stored_form(record));
+		checkpoint_records_add(out, stored_form(crew, record));
 	}
 	while (at < failed->count)
 		checkpoint_records_add(out, failed->record[at++]);
@@ -102,6 +104,7 @@ static void encode(const struct crew *crew, struct buffer *out, struct buffer *e
 		.criteria = criteria_bytes(account->criteria),
 		.errors = buffer_bytes(&crew->commit.errors),
 		.receipts = buffer_bytes(&crew->commit.receipts),
+		.hosts = crew->producer->storable & SKILL_V0_9 ? buffer_bytes(&crew->commit.hosts) : bytes_of(NULL, 0),
 		.mode = account->mode,
 		.is_on_hold = account->is_on_hold,
 		.lessees = buffer_bytes(&account->lessees),
@@ -268,6 +271,7 @@ static void restore_record(struct account *account, const struct checkpoint_reco
 	else
 		record->holder = stored->holder;
 	record->attempts = stored->attempts;
+	record->shared = stored->shared;
 	record->status = stored->status;
 	record->is_marked = true;
 	record->is_leased = stored->state == CHECKPOINT_LEASED && stream_holder_ttl(stored->holder) > 0;
@@ -307,6 +311,7 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 		!crew_is_ordered(crew))
 		crew->commit.unlisted_until = now + MEMBER_LEASE_EXPIRY;
 	buffer_append(&crew->commit.errors, checkpoint->errors);
+	buffer_append(&crew->commit.hosts, checkpoint->hosts);
 	buffer_append(&crew->commit.receipts, checkpoint->receipts);
 	crew_memory_settle(crew);
 	crew->commit.due = checkpoint->members > 0 || checkpoint->exposed > producer->next ? now + REJOIN_WITHIN : MSEC_NEVER;

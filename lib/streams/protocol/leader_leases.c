@@ -13,11 +13,13 @@
  *      H5  A copy of a claim never takes records from its holder, whose caller may have them.
  *      H6  A claim that has waited gets no record, because its caller may have died unnoticed.
  *      H7  A lease survives a recovery of the stream, although that starts a new run.
+ *      H8  A renewal never shortens a lease, because it may be a late copy.
  */
 #include "streams/protocol/leader.h"
 
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "core/work/attempt_rule.h"
 #include "core/work/batch_rule.h"
 #include "streams/protocol/streams_internal.h"
 #include "streams/records/records.h"
@@ -109,6 +111,24 @@ static void fail_lease(struct crew *crew, msec now, struct record_lease *lease, 
 	(void)crew_fail_record(crew, now, record, &failed);
 }
 
+static void release_lease(struct crew *crew, msec now, struct record_lease *lease, msec delay)
+{
+	const struct member_failure postponed = {.failure = {.status = WORK_POSTPONED, .delay = delay}};
+
+	if (delay == 0 || delay == MSEC_NEVER)
+		return_lease(crew, lease);
+	else
+		(void)crew_fail_record(crew, now, end_lease(crew, lease), &postponed);
+}
+
+/* H8. Holders of one identity differ only in their ttl, which is in the lowest bits. */
+static void renew_lease(struct crew *crew, msec now, struct record_lease *lease, uint64_t holder)
+{
+	if (stream_holder_ttl(holder) > 0)
+		lease->record->member = u64_max(lease->record->member, holder);
+	lease_table_start(&crew->callers.leases, now, lease);
+}
+
 static void acknowledge(struct crew *crew, struct record_lease *lease)
 {
 	struct open_record *record = end_lease(crew, lease);
@@ -161,6 +181,20 @@ void crew_drop_leases(struct crew *crew, msec now)
 	while (leases->count > 0)
 		(void)end_lease(crew, lease_table_first_of(leases, leases->holders.slot[leases->holders.count - 1].key));
 	crew->callers.needs_feed = true;
+}
+
+uint64_t crew_end_leases(struct crew *crew, const struct group_operation *operation)
+{
+	uint64_t count = 0;
+
+	LIST_EACH_OF_SAFE (struct open_record, record, place, &crew->account->open) {
+		if (!record->is_leased || !group_operation_selects(operation, record->offset))
+			continue;
+		record->is_marked = true;
+		return_lease(crew, lease_table_find(&crew->callers.leases, record->member, record->offset));
+		count++;
+	}
+	return count;
 }
 
 /* ---- calls ---- */
@@ -259,13 +293,15 @@ static void grant(struct crew *crew, msec now, struct lease_call *claim, struct 
 /* Returns false if no record is ready. The ready records of an ordered group have different keys. */
 static bool fill(struct crew *crew, msec now, struct lease_call *claim)
 {
-	uint64_t attempts_max = crew_policy(crew).attempts, bytes_max = u64_min(answers_limit(crew), STREAM_CLAIM_BYTES_MAX);
+	uint64_t bytes_max = u64_min(answers_limit(crew), STREAM_CLAIM_BYTES_MAX);
 	struct work_batch batch = {.count = 0};
 	struct open_record *record;
 
 	while (!batch.is_full && (record = next_record(crew, now, &batch)) != NULL) {
 		struct batch_record next = {.size = record->size,
-			.limit = record->is_suspect ? 1 : batch_limit(claim->count, record->attempts, attempts_max)};
+			.limit = record->is_suspect
+				? 1
+				: batch_limit(claim->count, record->attempts, crew_run_limit(crew, record))};
 
 		if (batch.count > 0 && claim->items.size + record->size + ITEM_OVERHEAD > bytes_max)
 			break;
@@ -337,6 +373,7 @@ static msec end_waits(struct crew *crew, msec now)
 			continue;
 		}
 		claim->answer.verdict = is_delayed ? STREAM_LEASE_REPEATED : STREAM_LEASE_ANSWERED;
+		claim->answer.run = is_delayed ? 0 : crew_idle_reason(crew);
 		end_wait(crew, claim);
 	}
 	return due;
@@ -486,9 +523,9 @@ static void take_results(struct crew *crew, msec now, struct lease_call *call, c
 		else if (request->kind == STREAM_LEASE_FAIL)
 			fail_lease(crew, now, lease, &request->failure, count);
 		else if (request->kind == STREAM_LEASE_RELEASE)
-			return_lease(crew, lease);
+			release_lease(crew, now, lease, request->failure.delay);
 		else
-			lease_table_start(&crew->callers.leases, now, lease);
+			renew_lease(crew, now, lease, stream_lease_at(request->leases, i).holder);
 	}
 	if (request->kind == STREAM_LEASE_ACK)
 		find_finished(crew, request->leases, outcome);
@@ -536,10 +573,10 @@ enum stream_lease_verdict leader_request_lease(struct producer *producer, msec n
 static void start_leases(struct crew *crew, msec now, struct lease_call *call)
 {
 	struct lease_table *leases = &crew->callers.leases;
-	struct record_holder *holder = number_table_get(&leases->holders, call->holder);
+	const struct record_lease *first = call->holder != 0 ? lease_table_first_of(leases, call->holder) : NULL;
 
-	if (holder != NULL) {
-		LIST_EACH_OF (struct record_lease, lease, place, &holder->leases)
+	if (first != NULL) {
+		LIST_EACH_OF (struct record_lease, lease, place, &first->holder->leases)
 			lease_table_start(leases, now, lease);
 	} else if (call->holder != 0 && call->answer.count > 0) { /* it was cancelled, or its group was rewound */
 		call->answer = (struct stream_lease_answer){.verdict = STREAM_LEASE_REPEATED};

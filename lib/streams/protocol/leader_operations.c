@@ -16,6 +16,7 @@ struct pending_result {
 	uint64_t ticket; /* of crew_note_edit */
 	struct group_result result;
 	uint64_t target; /* of a rewind; UINT64_MAX: this request has not moved the group */
+	unsigned flags; /* of the operation */
 };
 
 /* ---- failed records ---- */
@@ -23,7 +24,7 @@ struct pending_result {
 static void reset_attempts(struct account *account, struct open_record *record)
 {
 	account_set_block(account, record, BLOCK_NONE);
-	record->attempts = 0;
+	record->attempts = record->shared = 0;
 	record->status = 0;
 	record->holder = 0;
 	record->is_suspect = false;
@@ -155,6 +156,9 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 	case OPERATION_RETRY_NOW:
 		result.records = crew_end_waits(crew, operation);
 		break;
+	case OPERATION_END_LEASES:
+		result.records = crew_end_leases(crew, operation);
+		break;
 	case OPERATION_REWIND:
 		result.records = move(crew, now, operation->offset, out);
 		result.lost = u64_less(producer_first(crew->producer), operation->offset);
@@ -182,7 +186,7 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 	if (crew == NULL)
 		return false;
 	struct crew_commit *commit = &crew->commit;
-	struct pending_result pending = {.request = request, .target = UINT64_MAX};
+	struct pending_result pending = {.request = request, .target = UINT64_MAX, .flags = operation->flags};
 
 	if (commit->results.count - commit->results.first >= RESULTS_MAX)
 		return true;
@@ -210,6 +214,8 @@ void leader_report_results(struct producer *producer, msec now, result_sink *rep
 			pending.result.running = u64_max(pending.result.running, count_running(crew, now));
 			pending.result.lost_members = member_roster_count_unknown(&crew->roster);
 			pending.result.is_on_hold = crew->account->is_on_hold;
+			if (pending.flags & OPERATION_NAMES_HOSTS)
+				crew_list_running_hosts(crew, pending.result.hosts);
 			if (pending.target < producer_first(producer)) /* only the commit protects the records */
 				pending.result.lost = producer_first(producer) - pending.target;
 			report(self, pending.request, &pending.result);

@@ -161,6 +161,16 @@ struct group_standing member_lease_standing(const struct consumer *consumer)
 	return all;
 }
 
+enum idle_reason member_lease_reason(const struct consumer *consumer)
+{
+	enum idle_reason highest = IDLE_UNKNOWN;
+
+	TABLE_EACH (const struct source, source, &consumer->sources)
+		if (source->state == SOURCE_RUNNING && source->lease.reason > highest)
+			highest = source->lease.reason;
+	return highest;
+}
+
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
 {
 	TABLE_EACH (struct source, source, &consumer->sources)

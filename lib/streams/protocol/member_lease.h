@@ -10,6 +10,7 @@
 #ifndef STREAMS_MEMBER_LEASE_H
 #define STREAMS_MEMBER_LEASE_H
 
+#include "core/work/idle_reason.h"
 #include "streams/protocol/consumer.h"
 
 /* All in msec. */
@@ -36,6 +37,8 @@ struct group_standing {
 msec member_lease_until(const struct streams *streams, link_id link, uint64_t offset);
 /* Combines the last reports of the connected producers. PROGRESS_PENDING takes precedence. */
 struct group_standing member_lease_standing(const struct consumer *consumer);
+/* Why a group member gets no records: the highest reason in the last answers to RENEW of the connected producers. */
+enum idle_reason member_lease_reason(const struct consumer *consumer);
 
 /* Any consumer may send RENEW as a probe. The answer follows the records that the producer has already sent. */
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out);

@@ -715,6 +715,8 @@ static bool take_description(struct source *source, const struct stream_message 
 		source->policy = message->policy;
 	else if (message->kind == STREAM_HOLD && source->consumer->options.room > 0)
 		source->is_on_hold = message->is_on_hold;
+	else if (message->kind == STREAM_IDLE && source->consumer->options.room > 0)
+		source->lease.reason = message->reason;
 	else
 		return false;
 	return true;
@@ -781,6 +783,8 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_FAILED:
 	case STREAM_CARRIES:
 	case STREAM_HOLD:
+	case STREAM_IDLE:
+	case STREAM_POSTPONE:
 	case STREAM_ABOUT:
 	case STREAM_FIELDS:
 		break;

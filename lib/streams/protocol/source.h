@@ -60,6 +60,7 @@ struct source_lease {
 	msec requested_at, answered_at; /* the times in the last RENEW and the last LEASE */
 	msec until;
 	struct group_standing standing;
+	enum idle_reason reason; /* as in the last IDLE on this link */
 };
 
 struct source {

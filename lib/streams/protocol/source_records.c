@@ -9,6 +9,7 @@
 
 #include "core/base/check.h"
 #include "core/base/checksum.h"
+#include "core/work/attempt_rule.h"
 
 /* Consecutive offsets of a message, with the records that the message has for them. */
 struct slice {
@@ -49,6 +50,7 @@ static void put_slice(struct delivery *delivery, const struct slice *slice)
 	fact->tries = message->kind == STREAM_GIVEN ? message->tries : 0;
 	fact->attempts = fact->tries & UINT32_MAX;
 	fact->policy = source->policy;
+	fact->policy.attempts = attempt_limit(source->policy.attempts, (uint8_t)(fact->tries >> STREAM_TRIES_SHARED_AT));
 	fact->stamp = stamp_keep(&source->stamp);
 	if (fact->span == message->span) {
 		fact->message = blob_keep(delivery->arrival->blob);

@@ -15,6 +15,8 @@
 
 #include <string.h>
 
+#include "core/work/attempt_rule.h"
+
 #define FIELDS_MAX 12
 
 /* The number of items in the array of each kind. 0: no such kind. */
@@ -65,6 +67,8 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_FAILED] = 7,
 		[STREAM_CARRIES] = 2,
 		[STREAM_HOLD] = 2,
+		[STREAM_IDLE] = 2,
+		[STREAM_POSTPONE] = 3,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -300,6 +304,16 @@ struct blob *stream_wire_exposed(uint64_t position)
 struct blob *stream_wire_hold(bool is_on_hold)
 {
 	return of_numbers(STREAM_HOLD, (uint64_t[]){is_on_hold});
+}
+
+struct blob *stream_wire_idle(enum idle_reason reason)
+{
+	return of_numbers(STREAM_IDLE, (uint64_t[]){reason});
+}
+
+struct blob *stream_wire_postpone(uint64_t sequence, msec delay)
+{
+	return of_numbers(STREAM_POSTPONE, (uint64_t[]){sequence, (uint64_t)msec_min(delay, RETRY_DELAY_MAX)});
 }
 
 struct blob *stream_wire_carries(uint64_t links)
@@ -638,6 +652,10 @@ static void decode_failed(struct cbor *in, struct stream_message *message)
 	struct work_failure *failure = &message->failed.failure;
 
 	message->sequence = cbor_uint(in);
+	if (message->kind == STREAM_POSTPONE) {
+		*failure = (struct work_failure){.status = WORK_POSTPONED, .delay = (msec)cbor_uint_up_to(in, RETRY_DELAY_MAX)};
+		return;
+	}
 	message->failed.scope = (enum failure_scope)cbor_uint_up_to(in, FAILED_BATCH_REST);
 	failure->status = (int)cbor_uint_up_to(in, UINT8_MAX);
 	failure->is_rejected = cbor_bool(in);
@@ -672,7 +690,7 @@ static void decode_of_crew(struct cbor *in, struct stream_message *message)
 		decode_given(in, message);
 	} else if (message->kind == STREAM_DONE) {
 		decode_done(in, message);
-	} else if (message->kind == STREAM_FAILED) {
+	} else if (message->kind == STREAM_FAILED || message->kind == STREAM_POSTPONE) {
 		decode_failed(in, message);
 	} else if (message->kind == STREAM_WORK) {
 		decode_work(in, &message->work);
@@ -811,6 +829,8 @@ static void decode_short(struct cbor *in, struct stream_message *message)
 		message->date = (msec)cbor_uint_up_to(in, INT64_MAX / 2);
 	else if (message->kind == STREAM_HOLD)
 		message->is_on_hold = cbor_uint_up_to(in, 1);
+	else if (message->kind == STREAM_IDLE)
+		message->reason = (enum idle_reason)cbor_uint_up_to(in, IDLE_ON_HOLD);
 	else if (message->kind == STREAM_TAKEN || message->kind == STREAM_STARTED || message->kind == STREAM_CARRIES)
 		message->sequence = cbor_uint(in);
 }
@@ -828,6 +848,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_QUEUED:
 	case STREAM_CARRIES:
 	case STREAM_HOLD:
+	case STREAM_IDLE:
 		decode_short(in, message);
 		break;
 	case STREAM_BATCH:
@@ -846,6 +867,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_WORK:
 	case STREAM_POLICY:
 	case STREAM_FAILED:
+	case STREAM_POSTPONE:
 		decode_of_crew(in, message);
 		break;
 	case STREAM_OTHERS:
@@ -856,7 +878,8 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		decode_since(in, message);
 		break;
 	case STREAM_NEXT:
-		decode_next(in, message);
+	case STREAM_PLACED:
+		(message->kind == STREAM_NEXT ? decode_next : decode_placed)(in, message);
 		break;
 	case STREAM_END:
 	case STREAM_END_ACK:
@@ -868,9 +891,6 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_SUBSCRIBE:
 	case STREAM_ATTACH:
 		decode_attach(in, message);
-		break;
-	case STREAM_PLACED:
-		decode_placed(in, message);
 		break;
 	case STREAM_INTRO:
 	case STREAM_SESSION:

@@ -55,11 +55,14 @@ enum stream_message_kind {
 	STREAM_POLICY = 41,
 	STREAM_FAILED = 42,
 	STREAM_CARRIES = 43,
-	STREAM_HOLD = 44
+	STREAM_HOLD = 44,
+	STREAM_IDLE = 45,
+	STREAM_POSTPONE = 46
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
 #define STREAM_TRIES_MARKED (UINT64_C(1) << 33)  /* another, only after POLICY: a redelivery without a failed attempt */
+#define STREAM_TRIES_SHARED_AT 40                /* with SKILL_V0_9, the byte at this bit has the shared runs (attempt_rule.h) */
 
 /* How a consumer that remembers introduces itself. */
 struct reader_claim {
@@ -162,7 +165,8 @@ struct stream_message {
 		struct stream_work work;         /* WORK */
 		struct retry_policy policy;      /* POLICY: without unset parts */
 		bool is_on_hold;                 /* HOLD */
-		struct member_failure failed;    /* FAILED, which also has `sequence` */
+		struct member_failure failed;    /* FAILED and POSTPONE, which also have `sequence` */
+		enum idle_reason reason;         /* IDLE */
 	};
 };
 
@@ -175,6 +179,8 @@ struct blob *stream_wire_status(uint64_t sequence, uint64_t status);
 struct blob *stream_wire_work(const struct stream_work *work);
 struct blob *stream_wire_policy(const struct retry_policy *policy);
 struct blob *stream_wire_failed(uint64_t sequence, const struct member_failure *failed);
+struct blob *stream_wire_postpone(uint64_t sequence, msec delay);
+struct blob *stream_wire_idle(enum idle_reason reason);
 struct blob *stream_wire_ask(void);
 struct blob *stream_wire_grow(uint64_t room_max);
 struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes part);

@@ -77,6 +77,11 @@
  *
  *     C -> P  GROW      [37, room_max]             between INTRO and JOIN; see ledger/member_credit.h
  *
+ * In a group, to a peer with SKILL_V0_9:
+ *
+ *     P -> C  IDLE      [45, reason]               before a LEASE that answers RENEW, if the reason has changed; see idle_reason.h
+ *     C -> P  POSTPONE  [46, sequence, delay]      instead of DONE: the record returns after the delay, without an attempt
+ *
  * To a consumer that has sent DESCRIBE:
  *
  *     P -> C  FIELDS    [38, count, found]         see records/field_survey.h
@@ -197,7 +202,7 @@ struct streams_fact {
 	uint64_t missed;           /* UNSUBSCRIBED, EXPIRED, ENDED: records that this reader was not sent */
 	struct id group;           /* the consumer group; zero: the fact is about plain consumers */
 	uint64_t attempts;         /* GAVE_UP, BATCH for a group member: failed ones */
-	struct retry_policy policy; /* BATCH for a group member: in effect for its group */
+	struct retry_policy policy; /* BATCH for a group member: in effect for these records; see attempt_limit */
 	uint64_t tries;            /* BATCH for a group member: as in GIVEN; see solo.h */
 	uint64_t ticket;           /* UNDELIVERED, GAVE_UP: for producer_dead_letters_stored */
 	uint64_t answer_offset;    /* ANSWER: bytes of the answer before this part */

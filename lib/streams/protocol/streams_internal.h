@@ -275,10 +275,11 @@ struct send_permit {
 	uint64_t acknowledged_bytes;           /* and tally.bytes when it last acknowledged a record of its last message */
 };
 
-/* What a member has been sent in the last POLICY and HOLD. */
+/* What a member has been sent in the last POLICY, HOLD and IDLE. */
 struct member_terms {
 	struct retry_policy policy;
 	bool is_on_hold;
+	enum idle_reason reason;
 };
 
 struct subscription {
@@ -548,6 +549,7 @@ struct crew_commit {
 	msec due;                              /* of the next checkpoint, or of resending the one in flight */
 	struct checkpoint_records failed;      /* they have used up their attempts, and are not open in the account */
 	struct buffer errors;                  /* see failure_texts.h; each checkpoint prunes them */
+	struct buffer hosts;                   /* see member_hosts.h; of the lessees and the roster */
 	struct buffer receipts;                /* as in struct group_checkpoint */
 	uint64_t edits;                        /* calls of crew_note_edit */
 	uint64_t next_edits, committed_edits;  /* of these: in the last checkpoint taken, and in the committed one */
@@ -740,6 +742,7 @@ static inline bool crew_has_spare_memory(const struct crew *crew)
 
 /* consumer_group_failures.c */
 struct retry_policy crew_policy(const struct crew *crew);      /* without unset parts */
+uint64_t crew_run_limit(const struct crew *crew, const struct open_record *record); /* see attempt_limit */
 void crew_delay(struct crew *crew, msec now, struct open_record *record, msec delay); /* its next attempt */
 void crew_restore_delay(struct crew *crew, msec now, struct open_record *record); /* from its due_date */
 void crew_wake(struct crew *crew, msec now);                   /* makes the waiting records ready that are due */
@@ -748,6 +751,12 @@ void crew_block(struct crew *crew, struct open_record *record); /* it is in no l
 struct group_standing crew_standing(const struct crew *crew);  /* of an ordered group */
 /* Until when a new member with one slot must wait, to get the record at which its predecessor has stopped; 0: it need not. */
 msec crew_delay_successor(struct crew *crew, msec now, struct outbox *out);
+
+/* consumer_group_reasons.c */
+enum idle_reason crew_idle_reason(const struct crew *crew);
+void crew_report_reason(struct subscription *worker, msec now, struct outbox *out); /* before a LEASE that answers RENEW */
+struct bytes crew_member_host(const struct subscription *worker); /* borrowed from the catalog; empty: unknown */
+void crew_list_running_hosts(const struct crew *crew, char list[HOST_LIST_SIZE]); /* those that a pause waits for */
 
 /* consumer_group_leases.c; the members of a group without order have no leases. */
 void crew_leases_restore(struct crew *crew, msec now);
@@ -768,6 +777,7 @@ void crew_leases_close_silent(struct crew *crew, msec now, struct outbox *out);
 msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out); /* returns the next deadline of any lease */
 bool crew_leases_are_known(const struct crew *crew);           /* every key that may still run is locked */
 uint64_t crew_leases_count_running(const struct crew *crew);   /* outside `held`; 1 for a lessee that has not reported */
+void crew_leases_list_hosts(const struct crew *crew, char list[HOST_LIST_SIZE]); /* adds those of that count */
 bool crew_lease_allows(const struct subscription *worker, msec now); /* a new record */
 
 /* ---- replicated streams: leader.c, leader_groups.c ---- */
@@ -795,6 +805,7 @@ void crew_callers_fini(struct crew *crew);
 void crew_serve_claims(struct crew *crew, msec now);           /* fills new claims, and wakes waiting ones */
 void crew_drop_lease(struct crew *crew, struct open_record *record); /* if it has one; the caller finishes the record */
 void crew_drop_leases(struct crew *crew, msec now);            /* likewise for all records */
+uint64_t crew_end_leases(struct crew *crew, const struct group_operation *operation); /* returns their number */
 
 /* ---- a leader's part of the memory pool: leader_memory.c. Without producer.memory, nothing is limited ---- */
 

@@ -498,8 +498,8 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 		crew_note_status(worker, message);
 	else if (message->kind == STREAM_ANSWER && worker->producer->options.wants_answers)
 		return crew_answer(worker, message) ? OK : ERROR_MALFORMED;
-	else if (message->kind == STREAM_FAILED ? !crew_hear_failure(worker, now, message)
-						: message->kind != STREAM_DONE || !crew_hear(worker, now, message))
+	else if (message->kind == STREAM_FAILED || message->kind == STREAM_POSTPONE ? !crew_hear_failure(worker, now, message)
+		: message->kind != STREAM_DONE || !crew_hear(worker, now, message))
 		return ERROR_MALFORMED;
 	/* A member with batches or a long queue can wait for the next tick, which refills it with one message for many results. */
 	if ((message->kind == STREAM_DONE || message->kind == STREAM_FAILED) &&
@@ -519,8 +519,11 @@ static void answer_probe(struct subscription *subscription, msec now, msec time,
 	if (subscription->progress == PROGRESS_DRAINED &&
 		(producer->is_gathering || (crew != NULL && account_backlog(crew->account, producer->next) > crew->held)))
 		answer.standing.progress = PROGRESS_WITHHELD;
-	if (!subscription->ended && !subscription_is_full(subscription))
-		subscription_send(subscription, now, stream_wire_lease(&answer), out);
+	if (subscription->ended || subscription_is_full(subscription))
+		return;
+	if (crew != NULL)
+		crew_report_reason(subscription, now, out);
+	subscription_send(subscription, now, stream_wire_lease(&answer), out);
 }
 
 enum error subscription_receive(struct subscription *subscription, msec now, const struct stream_message *message,

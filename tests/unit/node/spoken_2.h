@@ -143,6 +143,8 @@ static const struct spoken spoken_2[] = {
 	{"streams", 42, "87182a19012c011841f51903e8426e6f"},
 	{"streams", 43, "82182b01"},
 	{"streams", 44, "82182c01"},
+	{"streams", 45, "82182d05"},
+	{"streams", 46, "83182e19012c1903e7"},
 	{"handshake", 1,
 		"870158204d167f04fb1ec2a23989900293fc1ba3bdf0a1bab236ad046115c5b54f5bf1210100055820308f494100ecbae5165a68ff083bc466eef9c0"
 		"4a4a5b3a46882a5a920aa68ecef6"},

@@ -238,6 +238,8 @@ static void say_stream_accounting(void)
 		read_stream);
 	say("streams", STREAM_CARRIES, stream_wire_carries(1), read_stream);
 	say("streams", STREAM_HOLD, stream_wire_hold(true), read_stream);
+	say("streams", STREAM_IDLE, stream_wire_idle(IDLE_BACKOFF), read_stream);
+	say("streams", STREAM_POSTPONE, stream_wire_postpone(300, 999), read_stream);
 	stamp_drop(&stamp);
 }
 

@@ -59,9 +59,11 @@ static const struct help_note notes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-access init ca",
-	"mosaik-access issue ca web1 --allow write:stream/logs >web1.host",
-	"mosaik-access revoke ca laptop",
+	"mosaik access init ca",
+	"mosaik access issue ca web1 --allow write:stream/logs >web1.host",
+	"mosaik access hosts ca",
+	"# Join the host b to this network without certificates:",
+	"mosaik key code | ssh b mosaik access join",
 	NULL,
 };
 

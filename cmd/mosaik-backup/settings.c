@@ -26,14 +26,14 @@ static const struct backup_row subcommands[] = {
 		 .options = "key ticket raw-ticket require-ticket force",
 		 .page = "Save all collections and replicated streams, or each STORE (NAME or\n"
 			 "KIND:NAME). FILE - is stdout.\n"
-			 "Example: mosaik-backup save all.mosaik map:conf jobs"},
+			 "Example: mosaik backup save conf.mosaik map:conf"},
 		save_run},
 	{{"list", "FILE", "verify a backup and list its stores; - is stdin", .options = "json columns"}, list_run},
 	{{"restore", "FILE STORE...|--all", "replace the content of these stores",
 		 .options = "key ticket raw-ticket require-ticket all force into id saved-id create",
 		 .page = "Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
 			 "Without --force, --all restores only the stores that are empty.\n"
-			 "Example: mosaik-backup restore all.mosaik conf"},
+			 "Example: mosaik backup restore all.mosaik conf"},
 		restore_run},
 	{.row.name = NULL},
 };
@@ -52,9 +52,8 @@ static const struct help_note notes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-backup save all.mosaik",
-	"mosaik-backup list all.mosaik",
-	"mosaik-backup restore all.mosaik conf",
+	"mosaik backup save all.mosaik",
+	"mosaik backup list all.mosaik",
 	NULL,
 };
 

@@ -77,16 +77,18 @@ static void check(const void *of)
 const struct bootstrap_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER), .purge_after = 300000, .relay = RELAY_DEFAULT};
 
 static const char *const examples[] = {
-	"mosaik-key network >net                   create the shared network secret",
-	"mosaik-bootstrap --network-file net       print PEERID@HOST:PORT and serve",
-	"mosaik-bootstrap --network-file net --advertise node.example.org:6677",
-	NULL
+	"mosaik bootstrap --detach",
+	"# Add the host b. Three hosts survive the loss of any one:",
+	"mosaik key code | ssh b mosaik access join",
+	"ssh b mosaik bootstrap --detach",
+	NULL,
 };
 
 const struct command command = {
 	.name = "mosaik-bootstrap",
 	.usage = "--network-file FILE | -n NAME [options]",
 	.examples = examples,
+	.frequent = "detach pool data expect advertise config metrics network-file peer bind",
 	.options = rows,
 	.modes = modes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout quiet verbose ready-fd stats",

@@ -137,10 +137,10 @@ static const struct option_modes modes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-catalog peers --stream logs   list the producers of a stream",
-	"mosaik-catalog -j peers | jq -r .id",
-	"mosaik-catalog wait --peers 3 -W 1m",
-	NULL
+	"mosaik catalog peers",
+	"mosaik catalog stores -j | jq -r .name",
+	"mosaik catalog doctor",
+	NULL,
 };
 
 const struct command command = {

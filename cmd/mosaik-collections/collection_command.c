@@ -86,10 +86,35 @@ static bool takes_records(const struct collection_invocation *invocation)
 	return collection_takes_keys(invocation) && collection_has_key_input(invocation);
 }
 
+static bool adds_jobs(const struct collection_invocation *invocation)
+{
+	return invocation->kind == COLLECTION_PQUEUE && strcmp(invocation->verb, "add") == 0;
+}
+
 static bool adds_lines(const struct collection_invocation *invocation)
 {
-	return invocation->kind == COLLECTION_PQUEUE && strcmp(invocation->verb, "add") == 0 && invocation->count == 2 &&
+	return adds_jobs(invocation) && invocation->count == 2 && invocation->settings->messages.count == 0 &&
 		strcmp(invocation->operand[1], "-") == 0;
+}
+
+/*
+ * Gives `add` its two operands, in `full`. Only - and -m may omit the priority: any other lone operand could be a priority whose
+ * value is missing.
+ */
+static void complete_add(struct collection_invocation *invocation, char *full[2])
+{
+	static char zero[] = "0";
+	const struct texts *messages = &invocation->settings->messages;
+	char *message = messages->count > 0 ? messages->text[0] : NULL;
+
+	if (messages->count > 1 || (message && invocation->count > 1))
+		usage_error("add takes one value; use 'add STORE -' for a job from each line of stdin");
+	if (!message && (invocation->count != 1 || strcmp(invocation->operand[0], "-") != 0))
+		return;
+	full[0] = message && invocation->count == 1 ? invocation->operand[0] : zero;
+	full[1] = message ? message : invocation->operand[0];
+	invocation->operand = full;
+	invocation->count = 2;
 }
 
 struct words {
@@ -160,6 +185,7 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 	const struct route *route = &routes[row->action];
 	const char *verb = row->row.name;
 	int behind = settings->common.behind;
+	char *full[2];
 	struct collection_invocation invocation = {.settings = settings, .kind = kind, .verb = verb, .store = words->operand[1],
 		.operand = words->operand + 2, .count = words->count - 2};
 
@@ -178,6 +204,8 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 	if (invocation.count < 0)
 		usage_error("'%s' needs the name of a %s", verb, collection_kind_name(kind));
 	group_name_check(collection_kind_name(kind), invocation.store);
+	if (adds_jobs(&invocation))
+		complete_add(&invocation, full);
 	check_options(kind, row, settings);
 	if (takes_records(&invocation))
 		options_enter_mode(command, &settings->common, "STDIN", "with entries on stdin");
@@ -222,6 +250,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		.name = program->name,
 		.usage = "[options] VERB STORE [OPERAND...]",
 		.examples = program->examples,
+		.everyday = program->everyday,
 		.options = rows,
 		.modes = modes,
 		.subcommands = &verb_table(program->kind)->row,

@@ -11,6 +11,7 @@ struct collection_program {
 	enum collection_kind kind;
 	const char *name;                          /* "mosaik-map" */
 	const char *const *examples;               /* ends with NULL */
+	const char *everyday;                      /* see struct command */
 };
 
 int collection_main(const struct collection_program *program, int argc, char **argv);

@@ -77,6 +77,7 @@ static const struct option_row rows[] = {
 	{0, "now", OPTION_FLAG, FIELD(selection.now, bool), NULL, NULL, "retry the jobs that wait in their backoff"},
 	{0, "running", OPTION_FLAG, FIELD(selection.running, bool), NULL, NULL, "select the running jobs"},
 	{0, "delayed", OPTION_FLAG, FIELD(selection.delayed, bool), NULL, NULL, "select the jobs in a delay or backoff"},
+	{'m', "message", OPTION_TEXTS, FIELD(messages, struct texts), "VALUE", NULL, "add one job with this value"},
 	{0, "delay", OPTION_DURATION, FIELD(delay, msec), "DUR", NULL, "make the job ready only after DUR"},
 	{0, "if-absent", OPTION_FLAG, FIELD(push.if_absent, bool), NULL, NULL, "leave an existing job with this key alone"},
 	{0, "replace", OPTION_FLAG, FIELD(push.replace, bool), NULL, NULL, "overwrite a job that has another value"},

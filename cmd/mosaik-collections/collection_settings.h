@@ -62,6 +62,7 @@ struct collection_settings {
 	const char *to;                /* cas; NULL: not given */
 	bool absent;
 	bool delete;
+	struct texts messages;         /* every -m of add; its value - is not stdin */
 	const char *value;             /* wait, and verbs that need one; NULL: not given */
 	uint64_t members;              /* wait: replicas that are up; 0: not given */
 	bool initial;

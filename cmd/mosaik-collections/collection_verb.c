@@ -227,6 +227,8 @@ static const char *operand_hint(enum collection_kind kind, const struct verb *ve
 		return "to delete the whole store, use 'destroy STORE'";
 	if (strcmp(verb->row.name, "dismiss") == 0)
 		return "to remove a failed job, use 'rm STORE KEY'";
+	if (kind == COLLECTION_PQUEUE && strcmp(verb->row.name, "add") == 0)
+		return "for the priority 0, use 'add STORE -m VALUE', or 'add STORE -' for the lines of stdin";
 	return kind == COLLECTION_PQUEUE ? "'create STORE' creates a queue, and 'work STORE -- CMD' runs the jobs"
 					 : "'create STORE' creates a store";
 }
@@ -254,7 +256,8 @@ int collection_verb_run(const struct collection_invocation *invocation)
 			operand_hint(invocation->kind, verb));
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
-	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {
+	if (call.count > 0 && strchr(verb->usage, '-') && settings->messages.count == 0 &&
+		strcmp(call.operand[call.count - 1], "-") == 0) {
 		char limit[VALUES_LIMIT_SIZE];
 
 		if (settings->common.null && verb->shown == SHOWN_NOTHING)

@@ -11,54 +11,55 @@
 #include "cmd/mosaik-collections/collection_command.h"
 
 static const char *const map_examples[] = {
-	"mosaik-map create users -T str:u64",
-	"mosaik-map put users alice 17",
-	"mosaik-map get users alice",
+	"mosaik map create users -T str:u64",
+	"mosaik map put users alice 17",
+	"mosaik map get users alice",
 	NULL,
 };
 
 static const char *const set_examples[] = {
-	"mosaik-set create online -T str",
-	"mosaik-set add online alice bob",
-	"mosaik-set has online alice && echo yes",
+	"mosaik set create online -T str",
+	"mosaik set add online alice bob",
+	"mosaik set has online alice && echo yes",
 	NULL,
 };
 
 static const char *const vec_examples[] = {
-	"mosaik-vec create log -T json",
-	"mosaik-vec push log '{\"event\":\"start\"}'",
-	"mosaik-vec ls log",
+	"mosaik vec create log -T json",
+	"mosaik vec push log '{\"event\":\"start\"}'",
+	"mosaik vec ls log",
 	NULL,
 };
 
 static const char *const cell_examples[] = {
-	"mosaik-cell create config -T json",
-	"mosaik-cell set config - <config.json",
-	"mosaik-cell get config",
+	"mosaik cell create config -T json",
+	"echo '{\"debug\":true}' | mosaik cell set config -",
+	"mosaik cell get config",
 	NULL,
 };
 
 static const char *const once_examples[] = {
-	"mosaik-once create chief -T str",
-	"mosaik-once set chief \"$HOSTNAME\" && echo elected",
-	"mosaik-once get chief",
+	"mosaik once create chief -T str",
+	"mosaik once set chief \"$(uname -n)\" && echo elected",
+	"mosaik once get chief",
 	NULL,
 };
 
 static const char *const pqueue_examples[] = {
-	"mosaik-pqueue create jobs -T u64:str:json",
-	"mosaik-pqueue push jobs 5 backup '{\"host\":\"a\"}'",
-	"mosaik-pqueue work jobs -- ./run-job",
+	"mosaik pqueue create jobs",
+	"seq 3 | mosaik pqueue add jobs -",
+	"mosaik pqueue work jobs --idle 1s --arg -- echo job",
 	NULL,
 };
 
 static const struct collection_program programs[] = {
-	{COLLECTION_MAP, "mosaik-map", map_examples},
-	{COLLECTION_SET, "mosaik-set", set_examples},
-	{COLLECTION_VEC, "mosaik-vec", vec_examples},
-	{COLLECTION_CELL, "mosaik-cell", cell_examples},
-	{COLLECTION_ONCE, "mosaik-once", once_examples},
-	{COLLECTION_PQUEUE, "mosaik-pqueue", pqueue_examples},
+	{COLLECTION_MAP, "mosaik-map", map_examples, "create get put del ls incr cas watch load dump info destroy"},
+	{COLLECTION_SET, "mosaik-set", set_examples, "create add rm has ls len watch load dump info destroy"},
+	{COLLECTION_VEC, "mosaik-vec", vec_examples, "create push pop get ls len tail load dump info destroy"},
+	{COLLECTION_CELL, "mosaik-cell", cell_examples, "create get set cas update watch info destroy"},
+	{COLLECTION_ONCE, "mosaik-once", once_examples, "create set get wait info destroy"},
+	{COLLECTION_PQUEUE, "mosaik-pqueue", pqueue_examples,
+		"create add push work result ls len failed retry rm pause resume info destroy"},
 };
 
 static bool equals(const char *file, const char *program)

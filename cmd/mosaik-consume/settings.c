@@ -283,18 +283,20 @@ const struct consume_settings settings_defaults = {
 };
 
 static const char *const examples[] = {
-	"mosaik-consume logs                             print every record",
-	"mosaik-consume -e -F raw backup >copy           receive and verify a file",
-	"mosaik-consume --peek --from begin --to end logs | wc -l    count records",
-	"mosaik-consume --from -2h --to -1h --where 'status>=500' logs",
-	"mosaik-consume --as pool --arg jobs -- ./work   run './work RECORD' as jobs",
-	NULL
+	"# Receive from 'mosaik produce --share', which prints the CODE:",
+	"mosaik consume CODE >copy",
+	"# Read a replicated stream; the group billing resumes where it stopped:",
+	"mosaik stream create orders",
+	"mosaik consume --from begin --to end orders",
+	"mosaik consume --as billing --idle 1s orders -- wc -c",
+	NULL,
 };
 
 const struct command command = {
 	.name = "mosaik-consume",
 	.usage = "[options] STREAM... [-- COMMAND...]",
 	.examples = examples,
+	.frequent = "share as from to last where end count idle parallel arg peer framing json",
 	.options = rows,
 	.modes = modes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",

@@ -39,8 +39,8 @@ static void check(const void *self)
 }
 
 static const char *const examples[] = {
-	"mosaik-gateway --listen ./sock &",
-	"curl --unix-socket sock -d '{\"key\":\"motd\"}' localhost/v1/map/conf/get",
+	"mosaik gateway --listen ./sock &",
+	"curl -s --retry 5 --retry-all-errors --unix-socket sock localhost/v1/locks",
 	NULL,
 };
 
@@ -48,6 +48,7 @@ const struct command command = {
 	.name = "mosaik-gateway",
 	.usage = "[options]",
 	.examples = examples,
+	.frequent = "listen token-file read-only allow-create log-requests peer",
 	.options = rows,
 	.modes = modes,
 	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover name timeout "

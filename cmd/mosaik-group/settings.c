@@ -167,10 +167,9 @@ static const struct help_note notes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-group join jobs --data ./jobs",
-	"echo 'build 17' | mosaik-group propose jobs -",
-	"mosaik-group lock backup -- ./backup.sh",
-	NULL
+	"mosaik group lock backup -- sleep 1",
+	"mosaik group locks",
+	NULL,
 };
 
 enum framing settings_output(const struct group_settings *settings)
@@ -182,6 +181,7 @@ const struct command command = {
 	.name = "mosaik-group",
 	.usage = "[options] SUBCOMMAND GROUP [OPERAND...]",
 	.examples = examples,
+	.everyday = "lock locks join propose log status",
 	.options = rows,
 	.modes = modes,
 	.subcommands = &subcommands[0].row,

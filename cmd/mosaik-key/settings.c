@@ -37,12 +37,12 @@ static const struct key_row subcommands[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-key gen node.key       create a node key with mode 0600",
-	"mosaik-key pub node.key       print its peer id",
-	"mosaik-key pub - < node.key   read the key from stdin",
-	"mosaik-key network >net       create a network secret",
-	"mosaik-key ticket issuer.key $(mosaik-key pub node.key) > node.jwt",
-	NULL
+	"mosaik key code",
+	"mosaik key network >net",
+	"mosaik key gen node.key",
+	"mosaik key gen issuer.key",
+	"mosaik key ticket issuer.key \"$(mosaik key pub node.key)\" >node.jwt",
+	NULL,
 };
 
 static void check(const void *of)

@@ -74,7 +74,11 @@ static const struct node_row subcommands[] = {
 	{.row.name = NULL},
 };
 
-static const char *const examples[] = {"mosaik-node drain", "mosaik-node remove web3", NULL};
+static const char *const examples[] = {
+	"mosaik node rebalance",
+	"mosaik node resume",
+	NULL,
+};
 
 const struct command command = {.name = "mosaik-node",
 	.usage = "[options] SUBCOMMAND [PEER]",

@@ -335,11 +335,12 @@ const struct produce_settings settings_defaults = {
 };
 
 static const char *const examples[] = {
-	"mosaik-produce --data d --file log logs   follow a log file",
-	"mosaik-produce ... --join '^ ' --exclude 'a*' --from-end --with-filename logs",
-	"mosaik-produce -m 'hi there' hello        send one record",
-	"mosaik-produce -F raw backup < disk.img   send a byte stream",
-	NULL
+	"# Append to a replicated stream, which the daemons store:",
+	"mosaik stream create orders",
+	"echo hello | mosaik produce --replicated orders",
+	"# Send to another host. This prints the command to run there:",
+	"tar -c -C /usr/share/common-licenses . | mosaik produce --share",
+	NULL,
 };
 
 static const struct help_note notes[] = {
@@ -351,6 +352,7 @@ const struct command command = {
 	.name = "mosaik-produce",
 	.usage = "[options] STREAM",
 	.examples = examples,
+	.frequent = "share replicated message data file keep peer bind advertise framing stats",
 	.options = rows,
 	.modes = modes,
 	.notes = notes,

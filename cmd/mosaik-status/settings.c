@@ -5,9 +5,12 @@
 
 const struct status_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER)};
 
-static const char *const examples[] = {"mosaik-status              show nodes, stores, backlogs and problems",
-	"mosaik-status conf jobs    also fail if one of these stores is missing",
-	"exit status: 0 healthy, 1 degraded, 69 unavailable", NULL};
+static const char *const examples[] = {
+	"# Exit status: 0 healthy, 1 degraded, 69 unavailable",
+	"mosaik status",
+	"mosaik status -j",
+	NULL,
+};
 
 const struct command command = {
 	.name = "mosaik-status",

@@ -118,11 +118,18 @@ static const struct option_modes modes[] = {
 	{.options = NULL},
 };
 
-static const char *const examples[] = {"mosaik-stream create orders --keep 7d", NULL};
+static const char *const examples[] = {
+	"mosaik stream create orders",
+	"echo hello | mosaik produce --replicated orders",
+	"mosaik consume --last 10 orders",
+	"mosaik stream edit orders --keep 7d",
+	NULL,
+};
 
 const struct command command = {.name = "mosaik-stream",
 	.usage = "[options] SUBCOMMAND STREAM",
 	.examples = examples,
+	.everyday = "create info edit groups failed retry dismiss pause resume rewind trim destroy",
 	.options = rows,
 	.modes = modes,
 	.subcommands = &subcommands[0].row,

@@ -38,9 +38,9 @@ static const struct tdx_row subcommands[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-tdx quote --network-file net $(mosaik-key pub a.key) >a.tdx",
-	"mosaik-tdx show a.tdx",
-	"mosaik-tdx verify policy a.tdx --network-file net --subject $peer",
+	"# On a TDX guest:",
+	"mosaik tdx quote \"$(mosaik key gen a.key)\" >a.tdx",
+	"mosaik tdx show a.tdx",
 	NULL,
 };
 

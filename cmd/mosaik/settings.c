@@ -31,10 +31,13 @@ static const struct launcher_row subcommands[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik consume hello &",
-	"echo 'hi there' | mosaik produce hello",
-	"mosaik catalog peers",
-	NULL
+	"mosaik bootstrap --detach",
+	"mosaik map create conf",
+	"mosaik map put conf motd hello",
+	"mosaik map get conf motd",
+	"# A pipe needs no daemon. This prints the command for the other host:",
+	"echo hello | mosaik produce --share",
+	NULL,
 };
 
 const struct command command = {

@@ -68,6 +68,8 @@ load gateway
 	post 400 vec/w/pop '' '*65536 bytes; use get*'
 	post 200 once/o/set '{"value":"a"}'
 	post 409 once/o/set '{"value":"b"}' '*{"value":"a"}*'
+	post 200 pqueue/q/add '{"value":"x"}' '{"key":*}'
+	post 200 pqueue/q/take '' '{"priority":0,*'
 	post 200 pqueue/q/add '{"priority":1,"value":"x"}' '{"key":*}'
 	printf '{"priority":2,"key":"big","value":"%0200000d"}\n' 7 >big
 	post 200 pqueue/q/push @big ''

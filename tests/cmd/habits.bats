@@ -36,10 +36,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises '--by -1' map decr m k
 	advises '--last N' consume -10 s
 	advises 'mosaik key network' map get m k
-	for words in 'stream trin' 'map dell' 'vec clea' 'node remov'; do
+	for words in 'stream trin' 'map dell' 'vec clea' 'node remov' 'map destory' 'stream destro'; do
 		# shellcheck disable=SC2086
 		run -64 mosaik $words -n demo
-		[[ ! $output =~ \'(trim|del|clear|remove)\' ]]
+		[[ ! $output =~ \'(trim|del|clear|remove|destroy)\' ]]
 	done
 }
 

@@ -35,7 +35,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 
 @test "all ways to ask for the help of a verb agree, and need no network" {
 	unset MOSAIK_NETWORK
-	run -0 mosaik map put --help
+	run -0 mosaik map put -h
 	[[ ${lines[0]} == "usage: mosaik-map put "* && $output == *"--ttl DUR "* && $output != *--expect* ]]
 	[ "$(mosaik help map put)" = "$output" ]
 	[ "$(mosaik-map help put)" = "$output" ]
@@ -49,7 +49,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 
 @test "the help has the formats and names that a script needs" {
 	local variable
-	run -0 mosaik-consume -h
+	run -0 mosaik-consume --help
 	[[ $output == *"--persistent "*"job ID AGAIN DATA"*"ok ID"*"--persistent-json "* ]]
 	[[ $output == *"--from WHERE "*2026-01-31*@SECONDS*"--to end"*2026-01-31*"not with --as"*"--end "* ]]
 	grep -E '^ {29}!= also matches records without FIELD$' <<<"$output"

@@ -198,5 +198,5 @@ interrupted() {
 	mosaik-consume -j -c 2 -W "$(scaled 60)" s >printed
 	run -0 mosaik-produce -j --enqueue --data copy s <printed
 	[ "$(jq -r .data printed)" = $'ann\nann' ]
-	mosaik-produce -h | grep -e '--json .*only the member "data"'
+	mosaik-produce --help | grep -e '--json .*only the member "data"'
 }

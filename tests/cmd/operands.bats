@@ -45,13 +45,13 @@ try_verb() { # PROGRAM VERB OPERANDS
 	[[ $(try_verb mosaik-pqueue dismiss 'STORE KEY...') == *'status 64'* ]]
 }
 
-@test "every verb has one aligned line in -h, and accepts the operands of that line" {
+@test "every verb has one aligned line in --help, and accepts the operands of that line" {
 	local program line verb operands
 	export MOSAIK_NO_LOCAL=1
 	peer=$(mosaik-key gen key)
 	for program in "$MOSAIK_BIN"/mosaik-*; do
 		program=${program##*/}
-		"$program" -h | sed -n '/^Subcommands:/,/^$/s/^  //p' >verbs
+		"$program" --help | sed -n '/^Subcommands:/,/^$/s/^  //p' >verbs
 		[ "$(awk '{ match($0, /  +/); print RSTART + RLENGTH }' verbs | sort -u | wc -l)" -le 1 ]
 		for verb in $("$program" --list-options | sed -n 's/^subcommand //p'); do
 			line=$(grep "^$verb " verbs) || { "$program" "$verb" -h | grep -q "'$verb' is a synonym" && continue; }

@@ -106,7 +106,8 @@ bool token_list_parse(struct bytes text, struct token_list *out, struct token_fa
 	}
 	/* Among other tokens, a heading or a line whose permissions are commented out would allow everything. */
 	if (bare_line > 0 && out->count > 1) {
-		*fault = (struct token_fault){bare_line, 2, "each of several tokens needs a permission; 'all' allows everything"};
+		*fault = (struct token_fault){bare_line, 2,
+			"each of several tokens needs a permission; 'all' allows everything"};
 		return false;
 	}
 	if (bare_line > 0)

@@ -114,6 +114,11 @@ bool api_request_read_priority(const char *encoded, struct api_request *request,
 
 /* ---- the body ---- */
 
+static struct api_value default_priority(void)
+{
+	return (struct api_value){.name = "priority", .json = bytes_of_text("0"), .encoding = API_IS_PLAIN};
+}
+
 /* The body becomes the member that the route for JSON would have. */
 static bool read_plain(struct bytes body, struct api_request *request, struct api_error *error)
 {
@@ -126,9 +131,7 @@ static bool read_plain(struct bytes body, struct api_request *request, struct ap
 	buffer_append(&request->object, body);
 	*value = (struct api_value){.name = rule->name, .json = buffer_bytes(&request->object), .encoding = API_IS_PLAIN};
 	if (request->verb)
-		request->member[API_PRIORITY] = (struct api_value){.name = "priority",
-			.json = bytes_of_text("0"),
-			.encoding = API_IS_PLAIN};
+		request->member[API_PRIORITY] = default_priority();
 	for (; member == API_RECORDS && body.size > 0; value->number++)
 		(void)text_take(&body, "\n");
 	if (value->number > rule->most)
@@ -243,6 +246,8 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 	if (api_admin_has_action(out->action))
 		return read_for_stream(out, error) && api_admin_read(out, error);
 	drop_nulls(out);
+	if ((form.optional & API_BIT(API_PRIORITY)) && !out->member[API_PRIORITY].name)
+		out->member[API_PRIORITY] = default_priority();
 	if (out->member[API_TAKEN].name || out->member[API_FAILED].name || out->member[API_RUNNING].name ||
 		out->member[API_DELAYED].name)
 		out->action = API_DO_LIST_JOBS;

@@ -161,6 +161,8 @@ static struct api_form form_of(const struct verb *verb)
 
 	for (size_t i = 0; verb->spec[i] != '\0'; i++)
 		form.required |= API_BIT(api_operand_member(verb, i));
+	if (verb->shown == SHOWN_NEW_KEY)
+		form = (struct api_form){form.required & ~API_BIT(API_PRIORITY), API_BIT(API_PRIORITY)};
 	if (verb->repeats)
 		form = (struct api_form){.optional = form.required | API_BIT(api_operand_member(verb, 0) + 1)};
 	for (unsigned member = 0; member < API_MEMBERS; member++)

@@ -395,7 +395,7 @@ _Noreturn static void answer(const struct parse *parse, int code, const char *wo
 	else if (code == CODE_VERSION || code == 'V')
 		printf("%s %s\n", parse->command->name, MOSAIK_VERSION);
 	else
-		options_print_help(parse->command, &parse->rows, verb);
+		options_print_help(parse->command, &parse->rows, verb, code == 'h' ? HELP_SHORT : HELP_FULL);
 	exit(printed(EXIT_YES));
 }
 
@@ -475,7 +475,7 @@ static int parse_line(struct parse *parse, int argc, char **argv)
 	if (detached && (int)count + argc - optind > 1)   /* a sole operand is the name of a stream */
 		rule_part_refuse(detached);
 	if (parse->command->subcommands && count > 0 && strcmp(operand[0], "help") == 0)
-		answer(parse, CODE_HELP, count > 1 ? operand[1] : NULL);
+		answer(parse, 'h', count > 1 ? operand[1] : NULL);
 	((struct common *)parse->settings)->behind = argc - optind;
 	/* Operands between options go before the operands after "--". */
 	first = optind - (int)count;

@@ -159,7 +159,9 @@ struct option_modes {
 struct command {
 	const char *name;                      /* "mosaik-produce" */
 	const char *usage;                     /* one line after the name: "[options] STREAM" */
-	const char *const *examples;           /* lines, ending with NULL; -h shows them first */
+	const char *const *examples;           /* lines, ending with NULL; tests/cmd/help_examples.bats pastes them */
+	const char *everyday;                  /* the subcommands that -h describes, in that order; NULL: all */
+	const char *frequent;                  /* long names of the options that -h describes; NULL: its own, and a few common ones */
 	const struct option_row *options;      /* its own rows; may be NULL */
 	const struct subcommand *subcommands;  /* NULL: none */
 	size_t subcommand_size;                /* of a row of that table; 0: it is only a struct subcommand */

@@ -1,17 +1,22 @@
 /*
- * options_help.c - -h for users, and --list-options for the completions and for the tests that compare it with man pages.
+ * options_help.c - -h and --help for users, and --list-options for the completions and for the tests that compare it with man pages.
  *
- * -h prints the usage and the examples. It then lists the subcommands of a program that has some, and otherwise the options.
- * After a subcommand, both describe only that subcommand and the options that it takes.
+ * The help has the usage and the examples. It then lists the subcommands of a program that has some, and otherwise the options.
+ * After a subcommand, it describes only that subcommand and the options that it takes.
+ * -h must fit a screen of 40 lines, so it describes the frequent subcommands and options, and only names the others.
  */
 #include "program/options/options_internal.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/minmax.h"
+#include "core/base/text.h"
+
 #define LEFT_COLUMN 26
 #define LINE_MAX_SIZE 80
 #define PROGRAM_PREFIX "mosaik-"
+#define FREQUENT_COMMON "peer wait json columns"
 
 /* ---- notes ---- */
 
@@ -71,49 +76,107 @@ static void print_lines(const char *text, int indent)
 	}
 }
 
-/* Prints the program's own options, or those that it shares with other programs. */
-static void print_options(const struct command *command, const struct option_rows *rows, const struct subcommand *verb,
-	bool are_common)
-{
-	const char *heading = are_common ? "\nCommon options:\n" : "\nOptions:\n";
+/* A page of the help. */
+struct page {
+	const struct command *command;
+	const struct option_rows *rows;
+	const struct subcommand *verb;   /* NULL: the whole program */
+	enum help_length length;
+};
 
-	for (size_t i = are_common ? rows->own : 0; i < (are_common ? rows->count : rows->own); i++) {
+/* Continues a list of names that begins with "More:". *column is 0 before the first name. */
+static void print_name(size_t *column, const char *prefix, const char *name)
+{
+	size_t size = 1 + strlen(prefix) + strlen(name);
+
+	if (*column == 0 || *column + size > LINE_MAX_SIZE) {
+		printf(*column == 0 ? "  More:" : "\n       ");
+		*column = strlen("  More:");
+	}
+	printf(" %s%s", prefix, name);
+	*column += size;
+}
+
+static bool is_described(const struct page *page, size_t index)
+{
+	const char *name = page->rows->row[index]->name;
+
+	if (page->length == HELP_FULL)
+		return true;
+	if (page->command->frequent)
+		return options_has_word(page->command->frequent, name);
+	return index < page->rows->own || options_has_word(FREQUENT_COMMON, name);
+}
+
+/* Prints the heading only if an option follows it. Returns whether it has. */
+static bool print_options(const struct page *page, const char *heading, size_t first, size_t end)
+{
+	for (size_t i = first; i < end; i++) {
 		struct option_row row;
 		char left[LINE_MAX_SIZE];
 
-		if (!row_for(command, verb, rows->row[i], &row) || !row.help)
+		if (!is_described(page, i) || !row_for(page->command, page->verb, page->rows->row[i], &row) || !row.help)
 			continue;
 		row_format(&row, left, sizeof left);
 		printf("%s  %-*s ", heading, LEFT_COLUMN, left);
-		if (row.kind == OPTION_FRAMING && command->framings)
-			printf("use one of: %s\n", command->framings);
+		if (row.kind == OPTION_FRAMING && page->command->framings)
+			printf("use one of: %s\n", page->command->framings);
 		else
 			print_lines(row.help, LEFT_COLUMN + 3);
 		heading = "";
 	}
+	return *heading == '\0';
+}
+
+static void print_short_options(const struct page *page)
+{
+	bool has_heading = print_options(page, "\nOptions:\n", 0, page->rows->count);
+	size_t column = 0;
+
+	for (size_t i = 0; i < page->rows->count; i++) {
+		struct option_row row;
+
+		if (is_described(page, i) || !row_for(page->command, page->verb, page->rows->row[i], &row) || !row.help)
+			continue;
+		if (!has_heading && column == 0)
+			printf("\nOptions:\n");
+		print_name(&column, "--", row.name);
+	}
+	if (column > 0)
+		printf("\n");
 }
 
 /* ---- pages ---- */
 
-static void print_subcommands(const struct command *command)
+static void print_subcommands(const struct command *command, const char *everyday)
 {
-	size_t width = 0;
+	size_t width = 0, column = 0;
 
 	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
-		if (strlen(row->name) + strlen(row->operands) > width)
-			width = strlen(row->name) + strlen(row->operands);
+		if (!everyday || options_has_word(everyday, row->name))
+			width = u64_max(width, strlen(row->name) + strlen(row->operands));
 	printf("\nSubcommands:\n");
-	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
-		printf("  %s %-*s  %s\n", row->name, (int)(width - strlen(row->name)), row->operands, row->help);
+	for (struct bytes rest = bytes_of_text(everyday ? everyday : "*"); rest.size > 0;) {
+		struct bytes name = text_take(&rest, " ");
+
+		for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
+			if (!everyday || text_is(name, row->name))
+				printf("  %s %-*s  %s\n", row->name, (int)(width - strlen(row->name)), row->operands, row->help);
+	}
+	for (const struct subcommand *row = NULL; everyday && (row = options_next_subcommand(command, row)) != NULL;)
+		if (!options_has_word(everyday, row->name))
+			print_name(&column, "", row->name);
+	if (column > 0)
+		printf("\n");
 }
 
-static void print_program(const struct command *command)
+static void print_program(const struct command *command, enum help_length length)
 {
 	printf("usage: %s %s\n", command->name, command->usage);
 	for (size_t i = 0; command->examples && command->examples[i]; i++)
 		printf("  %s\n", command->examples[i]);
 	if (command->subcommands)
-		print_subcommands(command);
+		print_subcommands(command, length == HELP_SHORT ? command->everyday : NULL);
 }
 
 static void print_verb(const struct command *command, const struct subcommand *verb)
@@ -126,20 +189,27 @@ static void print_verb(const struct command *command, const struct subcommand *v
 		printf("  '%s' is a synonym.\n", synonym);
 }
 
-void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb)
+void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb,
+	enum help_length length)
 {
+	const struct page page = {command, rows, verb, length};
 	int program = (int)strcspn(command->name, " ");
 
 	if (verb)
 		print_verb(command, verb);
 	else
-		print_program(command);
+		print_program(command, length);
 	if (command->subcommands && !verb && command->name[program] == '\0') {
 		printf("\nSee '%s SUBCOMMAND -h' for options, and 'man %s'.\n", command->name, command->name);
 		return;
 	}
-	print_options(command, rows, verb, false);
-	print_options(command, rows, verb, true);
+	if (length == HELP_SHORT) {
+		print_short_options(&page);
+		printf("\nSee --help for all options, and 'man %.*s'.\n", program, command->name);
+		return;
+	}
+	(void)print_options(&page, "\nOptions:\n", 0, rows->own);
+	(void)print_options(&page, "\nCommon options:\n", rows->own, rows->count);
 	printf("\nSee 'man %.*s'.\n", program, command->name);
 }
 

@@ -48,8 +48,11 @@ bool options_is_off(const struct option_row *row, const void *settings);
 /* Exits with 64 if an option does not apply to the mode, or to the subcommand `word`. An unknown subcommand is not checked. */
 void options_check_modes(const struct command *command, const struct common *common, const char *word);
 
+enum help_length { HELP_SHORT /* -h */, HELP_FULL /* --help */ };
+
 /* verb: the subcommand to describe; NULL: the whole program. */
-void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb);
+void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb,
+	enum help_length length);
 void options_print_list(const struct command *command, const struct option_rows *rows, const struct subcommand *verb);
 
 /* Sets the name and the verbosity with which the program speaks on stderr from now on. */

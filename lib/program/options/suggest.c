@@ -6,8 +6,8 @@
 #include "core/base/near.h"
 
 #define DELETING \
-	"clear declare-dead del delete-group dismiss drain drop keep pop pop-front recover remove resolve restore revoke " \
-	"reset-mark rewind rm rm-range take trim truncate"
+	"clear declare-dead del delete-group destroy dismiss drain drop keep pop pop-front recover remove resolve " \
+	"restore revoke reset-mark rewind rm rm-range take trim truncate"
 #define ONCE_CREATED(kind) ", after 'mosaik " kind " create STORE'"
 #define REMOVING "delete rm remove purge"
 #define DESTROY_STORE "'destroy STORE' to delete the whole store"
@@ -43,9 +43,9 @@ static const struct habit verb_habits[] = {
 	{"mosaik", "lock flock mutex", "'mosaik group lock NAME -- CMD'"},
 	{"mosaik", "put get kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'" ONCE_CREATED("map")},
 	{"mosaik", "xargs queue job jobs run work worker enqueue lpush rpush",
-		"'mosaik pqueue add STORE PRIORITY VALUE' and 'mosaik pqueue work STORE -- CMD'" ONCE_CREATED("pqueue")},
-	{"mosaik", "start daemon server agent", "'mosaik bootstrap'"},
-	{"mosaik", "init", "'mosaik key network' for a new network, or 'mosaik access init' for its CA"},
+		"'mosaik pqueue add STORE -m VALUE' and 'mosaik pqueue work STORE -- CMD'" ONCE_CREATED("pqueue")},
+	{"mosaik", "start daemon server agent", "'mosaik bootstrap --detach'"},
+	{"mosaik", "init", "'mosaik access init' for a CA, or 'mosaik bootstrap --detach' for a new network"},
 	{"mosaik", "members", "'mosaik catalog peers', or 'mosaik map members STORE'"},
 	{"mosaik", "count wc", COUNT_RECORDS " for records, 'mosaik map len STORE' for keys, or 'mosaik map incr STORE KEY'"},
 	{"mosaik mosaik-map", "incr incrby count counter increment",

@@ -89,7 +89,7 @@ static const struct verb map_verbs[] = {
 	SERVE_AND_REPAIR(""),
 	{{"get", "STORE KEY...", "print the values of these keys", READS " columns revisions",
 		"Print the value of each KEY. Exit with status 1 if any is missing.\n"
-		"Example: mosaik-map get conf color"},
+		"Example: mosaik map get users alice"},
 		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_VALUE, .part = map_get},
 	{{"ttl", "STORE KEY", "print the seconds until KEY expires", READS,
 		"Print the seconds until KEY expires, or 'none' if it has no TTL. Exit with\n"
@@ -101,7 +101,7 @@ static const struct verb map_verbs[] = {
 	{{"put", "STORE KEY VALUE|-", "set a value (- is stdin)",
 		WRITES " while ttl if-revision revisions",
 		"Set the value of KEY. A VALUE of - is read from stdin.\n"
-		"Example: mosaik-map put conf color red --ttl 1h"},
+		"Example: mosaik map put users bob 4 --ttl 1h"},
 		VERB_IS_REQUEST, "KEY VALUE|-", "kv", false, true, false, SHOWN_NOTHING, .parts = map_put},
 	{{"del", "STORE KEY...|-", "delete keys (- is stdin)", WRITES " prefix if-revision",
 		"Delete keys. A missing key is not an error. With -, read the keys from stdin."},
@@ -269,12 +269,13 @@ static const struct verb pqueue_verbs[] = {
 	{{"push", "STORE PRIO KEY VALUE|-", "add a job under KEY", WRITES " delay if-absent replace evict no-evict",
 		"Add a job under a unique KEY; add generates one. A VALUE of - reads stdin.\n"
 		"Exit with status 1 if the queue is full, or if KEY has another value.\n"
-		"Example: mosaik-pqueue push jobs 5 build v17"},
+		"Example: mosaik pqueue push jobs 5 build v17"},
 		VERB_IS_REQUEST, "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = verb_encode_push},
-	{{"add", "STORE PRIO VALUE|-", "add a job under a generated key", WRITES " delay evict no-evict",
+	{{"add", "STORE PRIO VALUE|- | STORE -", "add a job under a generated key", WRITES " message delay evict no-evict",
 		"Add a job under a new key, and print the key. Jobs of equal priority run in\n"
 		"the order of their arrival. With -, add a job for each line of stdin.\n"
-		"Example: ls *.wav | mosaik-pqueue add jobs 5 -"},
+		"Without PRIO, - and -m give the priority 0.\n"
+		"Example: mosaik pqueue add jobs -m a.wav"},
 		VERB_IS_REQUEST, "PRIORITY VALUE|-", "pv", false, true, true, SHOWN_NEW_KEY, .other = verb_encode_add},
 	{{"take", "STORE [-- CMD...]", "remove the next job, and print it or run CMD",
 		WRITES " retry attempts max job-timeout columns",
@@ -288,7 +289,7 @@ static const struct verb pqueue_verbs[] = {
 		"Run CMD for every job, with the value as a line on stdin (-F raw: exact), and\n"
 		"wait for more. A job whose CMD fails is retried. SIGTERM lets running jobs\n"
 		"finish; a second stops them.\n"
-		"Example: mosaik-pqueue work jobs -P 4 --attempts 3 --arg -- ./build"}, .action = VERB_DO_WORK},
+		"Example: mosaik pqueue work jobs -P 4 --attempts 3 --idle 1s --arg -- echo"}, .action = VERB_DO_WORK},
 	{{"dismiss", "STORE", "reset the number of evicted jobs", WRITES,
 		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},

@@ -39,6 +39,17 @@ load ../collections
 	[ -z "$output" ]
 }
 
+@test "add has the priority 0 with - or -m, and a lone operand is refused" {
+	replicas pqueue q a
+	mosaik-pqueue add q 7 -m last
+	printf 'a\nb\n' | mosaik-pqueue add q -
+	echo unread | mosaik-pqueue add q -m -
+	run -64 mosaik-pqueue add q 5 <<<unread
+	run -64 mosaik-pqueue add q 5 x -m y
+	run -64 mosaik-pqueue add q -m x -m y
+	[ "$(mosaik-pqueue ls q -o priority,value | paste -sd ' ')" = $'0\ta 0\tb 0\t- 7\tlast' ]
+}
+
 @test "with --evict, a queue with a capacity keeps the highest" {
 	replicas pqueue q a b -- --capacity 3
 	for p in 10 20 30; do mosaik-pqueue push q $p k$p v; done

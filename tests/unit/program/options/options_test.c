@@ -576,6 +576,9 @@ static void test_help(void **state)
 	assert_string_equal(run(&plain, "--help").out, ending.out);
 	ending = run(&plain, "peers -h");
 	assert_non_null(strstr(ending.out, "\nOptions:\n  -c, --count N "));
+	assert_non_null(strstr(ending.out, "\n  More: --network "));
+	ending = run(&plain, "peers --help");
+	assert_non_null(strstr(ending.out, "\nOptions:\n  -c, --count N "));
 	assert_non_null(strstr(ending.out, "\nCommon options:\n  -n, --network NAME "));
 	assert_non_null(strstr(ending.out, "  --stats[=DUR] "));
 	assert_null(strstr(ending.out, "--deep"));

@@ -4,7 +4,7 @@
 #include "cmd/mosaik-catalog/settings.h"
 
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "program/stdio/hook.h"
+#include "program/lease/hook.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct catalog_settings, member, type)
 

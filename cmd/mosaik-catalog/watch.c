@@ -18,7 +18,7 @@
 #include "cmd/mosaik-catalog/changes.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "program/stdio/hook.h"
+#include "program/lease/hook.h"
 #include "program/options/printed.h"
 #include "io/os/stdio.h"
 

@@ -118,6 +118,8 @@ static void want_key(struct bulk_change *batch, struct bytes key)
 {
 	struct id hash = id_hash(key);
 
+	if (batch->settings->selection.assumes_dead && !id_table_get(&batch->wanted, &hash))
+		sequence_put(&batch->keys, key);
 	id_table_put(&batch->wanted, &hash, batch);
 }
 
@@ -196,6 +198,20 @@ static int retry_jobs(struct bulk_change *batch)
 	return EXIT_NO;
 }
 
+/* No list has the lease of a removed job, so the keys are sent as they were given. */
+static int end_leases(struct bulk_change *batch)
+{
+	if (!remote_has_capabilities(batch->remote, SKILL_V0_9))
+		return remote_outcome(batch->remote, ERROR_OLDER_MEMBER);
+	int status = change_keys(batch, pqueue_end_leases);
+
+	if (status != EXIT_YES || batch->changed == batch->wanted.count)
+		return status;
+	report("not-found", NULL, "ended %" PRIu64 " of %zu leases: no worker has the other keys", batch->changed,
+		batch->wanted.count);
+	return EXIT_NO;
+}
+
 int collection_retry_run(const struct collection_invocation *invocation)
 {
 	const struct job_selection *selection = &invocation->settings->selection;
@@ -209,7 +225,7 @@ int collection_retry_run(const struct collection_invocation *invocation)
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
 	status = has_input ? read_input(&batch) : read_operands(&batch, invocation);
 	if (status == EXIT_YES)
-		status = retry_jobs(&batch);
+		status = selection->assumes_dead ? end_leases(&batch) : retry_jobs(&batch);
 	id_table_fini(&batch.wanted);
 	return finish(&batch, status, "jobs were requeued");
 }

@@ -7,7 +7,7 @@
 
 #include "program/options/group_name.h"
 #include "program/options/setting_options.h"
-#include "program/stdio/hook.h"
+#include "program/lease/hook.h"
 #include "stores/collections/lease.h"
 
 #define FRAMINGS "lines null json"   /* of every verb but `work` and `take -- CMD` */
@@ -57,6 +57,7 @@ static const struct option_modes modes[] = {
 	{"running", .not_with = "delayed failed"},
 	{"delayed", .not_with = "failed"},
 	{"desc", .not_with = "taken running delayed failed", .advice = "pipe this list into sort -rn"},
+	{"assume-dead", .not_with = "all now", .advice = "name the keys of the dead worker"},
 	{"retry", .not_with = "attempts", .advice = "both set the same limit"},
 	{"attempts job-timeout", .only_with = "CMD", .subcommands = "take"},
 	{"arg batch", .not_with = "persistent persistent-json"},

@@ -6,7 +6,7 @@
 #define CMD_COLLECTION_EVENTS_H
 
 #include "program/verbs/change_text.h"
-#include "program/stdio/hook.h"
+#include "program/lease/hook.h"
 #include "io/runtime/runtime.h"
 
 #define EVENTS_BYTES_MAX (16u << 20)     /* in the queue; above this, the caller should stop listening until there is less */

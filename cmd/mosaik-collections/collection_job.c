@@ -114,6 +114,8 @@ static int work(struct job_worker *worker, msec until)
 	int status = await_job(worker, until);
 	enum job_exit how;
 
+	if (status == EXIT_NO)
+		job_claim_explain_empty(&worker->claim);
 	if (status != EXIT_YES)
 		return status;
 	how = run_command(worker);

@@ -3,7 +3,7 @@
  */
 #include "cmd/mosaik-collections/collection_settings.h"
 
-#include "program/stdio/hook.h"
+#include "program/lease/hook.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct collection_settings, member, type)
 
@@ -75,6 +75,7 @@ static const struct option_row rows[] = {
 	{0, "failed", OPTION_FLAG, FIELD(selection.failed, bool), NULL, NULL, "select the failed jobs"},
 	{0, "all", OPTION_FLAG, FIELD(selection.all, bool), NULL, NULL, "retry every failed job"},
 	{0, "now", OPTION_FLAG, FIELD(selection.now, bool), NULL, NULL, "retry the jobs that wait in their backoff"},
+	{0, "assume-dead", OPTION_FLAG, FIELD(selection.assumes_dead, bool), NULL, NULL, "end the leases of these running jobs"},
 	{0, "running", OPTION_FLAG, FIELD(selection.running, bool), NULL, NULL, "select the running jobs"},
 	{0, "delayed", OPTION_FLAG, FIELD(selection.delayed, bool), NULL, NULL, "select the jobs in a delay or backoff"},
 	{'m', "message", OPTION_TEXTS, FIELD(messages, struct texts), "VALUE", NULL, "add one job with this value"},

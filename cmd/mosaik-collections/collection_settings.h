@@ -26,7 +26,7 @@ struct worker_settings {
 /* The jobs of a pqueue that a verb applies to. */
 struct job_selection {
 	bool taken, running, delayed, failed;   /* ls, len */
-	bool all, now;                          /* retry */
+	bool all, now, assumes_dead;            /* retry */
 };
 
 struct update_settings {

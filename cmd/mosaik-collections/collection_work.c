@@ -42,7 +42,6 @@ struct work {
 	const char *outage;             /* the last one that was logged */
 	msec refused_since;             /* by the guardian's clock; valid while `refusal` is set */
 	msec answered_at;               /* by that clock: of the last successful request, or time without one */
-	msec retry_at;                  /* by that clock: the end of the last backoff of a job that failed here */
 	int status;
 };
 
@@ -89,7 +88,8 @@ static void on_reader_gone(void *self)
 
 /* ---- commands ---- */
 
-static void log_failure(struct work *work, const struct command_slot *runner, const struct job_slot *slot, enum job_exit how)
+static void log_failure(const struct work *work, const struct command_slot *runner, const struct job_slot *slot,
+	enum job_exit how)
 {
 	const struct retry_decision next = job_decide(slot);
 	const bool has_seconds = next.delay % 1000 == 0;
@@ -101,7 +101,6 @@ static void log_failure(struct work *work, const struct command_slot *runner, co
 	if (next.verdict == RETRY_GIVE_UP) {
 		snprintf(event, sizeof event, "%s; marking it as failed", cause);
 	} else {
-		work->retry_at = msec_max(work->retry_at, guardian_clock() + next.delay);
 		snprintf(event, sizeof event, "%s; retrying in %" PRId64 " %s", cause,
 			has_seconds ? next.delay / 1000 : next.delay, has_seconds ? "s" : "ms");
 	}
@@ -136,7 +135,7 @@ static void on_exit_of(struct work *work, const struct command_slot *runner, str
 	} else if (how == JOB_EXIT_NO_READER) {
 		log_run(work, slot, "failed after the reader of the output had exited; the attempt does not count");
 		stop_without_reader(work);
-	} else if (how != JOB_EXIT_SUCCESS && slot->verdict == JOB_FAILED) {
+	} else if (how != JOB_EXIT_SUCCESS && slot->verdict == JOB_FAILED && slot->settlement != PQUEUE_POSTPONES) {
 		log_failure(work, runner, slot, how);
 	}
 	if (!was_slowed && breaker_is_open(&work->claim.pool.breaker))
@@ -194,7 +193,8 @@ static const char *cause_of(enum error reason)
 
 static void on_answer(struct work *work, const struct client_fact *fact)
 {
-	if (fact->reason == ERROR_BUSY)
+	/* A queue of 0.8 refuses the newer requests, and the pool continues without them. */
+	if (fact->reason == ERROR_BUSY || fact->reason == ERROR_OLDER_MEMBER || fact->reason == ERROR_MALFORMED)
 		return;
 	/* A replica that stops causes only a failover. If no other one takes over, check_outage warns. */
 	if (fact->reason != OK && fact->reason != ERROR_GRACEFUL && (work->refusal == OK || work->refusal == ERROR_GRACEFUL))
@@ -342,8 +342,11 @@ static int finish(struct work *work)
 	}
 	if (remote_is_cancelled(work->remote))
 		return remote_outcome(work->remote, ERROR_CANCELLED);
-	if (work->claim.pool.phase == JOB_POOL_IDLED && guardian_clock() < work->retry_at)
-		warn("--idle has expired while a job awaits its retry; it stays in the queue");
+	if (work->claim.pool.phase == JOB_POOL_IDLED && idle_reason_has_work(work->claim.pool.reason)) {
+		report("busy", NULL, "--idle has expired, but in pqueue '%s' %s", work->invocation->store,
+			idle_reason_text(work->claim.pool.reason));
+		return EXIT_TEMPORARY;
+	}
 	if (work->claim.pool.phase == JOB_POOL_IDLED && work->claim.pool.started == 0)
 		return EXIT_NO;
 	return work->claim.pool.fault != OK ? job_claim_fault(&work->claim) : work->status;

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "program/verbs/change_text.h"
-#include "program/stdio/hook.h"
+#include "program/lease/hook.h"
 #include "core/base/minmax.h"
 #include "io/os/stdio.h"
 #include "stores/collections/pqueue_control.h"

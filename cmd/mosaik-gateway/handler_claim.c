@@ -18,6 +18,7 @@
 struct claim_task {
 	struct job_pool pool;
 	struct lease_holder holder;
+	bool asks_reason; /* for the answer that no job is ready */
 	bool was_empty; /* the last request was a claim that found no job */
 	/* A claim that is sent without a quorum has an unknown outcome, which ends the wait. So a read goes first. */
 	enum { QUORUM_UNKNOWN, QUORUM_CHECKING, QUORUM_SEEN } quorum;
@@ -87,20 +88,25 @@ static void give_up(struct task *task, struct job_pool *pool)
 }
 
 /* After an empty claim: returns whether the pool may send another one. */
-static bool keep_waiting(struct task *task)
+static bool keep_waiting(struct task *task, struct claim_task *claim)
 {
 	msec until = task_waits_until(task);
 
-	if (task_now(task) >= until) {
-		if (until == task->received_at || channel_has_leader(task->user.channel))
-			api_fail(&task->error, 404, "not-found", "no job is ready");
-		else
-			task_explain(task, ERROR_NOT_LEADER);
+	if (task_now(task) < until) {
+		task_wake_at(task, until);
+		return task_take_turn(task, bytes_of(NULL, 0));
+	}
+	if (until != task->received_at && !channel_has_leader(task->user.channel)) {
+		task_explain(task, ERROR_NOT_LEADER);
 		task_finish(task);
 		return false;
 	}
-	task_wake_at(task, until);
-	return task_take_turn(task, bytes_of(NULL, 0));
+	claim->asks_reason = true;
+	task_pass_turn(task);
+	task_extend(task);
+	pqueue_get_idle_reason(&task->command);
+	task_call(task, (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_LOCAL});
+	return false;
 }
 
 static void send_request(struct task *task, struct job_pool *pool)
@@ -169,7 +175,7 @@ static void step(struct task *task)
 		task_finish(task);
 	else if (slot->state != JOB_FREE)
 		send_request(task, pool);
-	else if (!claim->was_empty || keep_waiting(task))
+	else if (!claim->was_empty || keep_waiting(task, claim))
 		request_job(task, claim);
 }
 
@@ -179,6 +185,12 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	struct job_pool *pool = &claim->pool;
 	bool was_claiming = pool->slot->state == JOB_CLAIMING;
 
+	if (claim->asks_reason) {
+		api_fail_idle(&task->error, "job",
+			answer->reason == OK ? pqueue_idle_reason_read(answer->bytes) : IDLE_UNKNOWN);
+		task_finish(task);
+		return;
+	}
 	if (claim->quorum == QUORUM_CHECKING) {
 		on_quorum(task, claim, answer->reason);
 		return;

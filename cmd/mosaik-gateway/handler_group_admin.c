@@ -24,7 +24,7 @@ static void start(struct task *task)
 	key_entropy(&seed, sizeof seed);
 	order.idle_until = api_request_waits(&task->request) ? task_waits_until(task) : 0;
 	order.hides_name = task->runner->channels.catalog->common.no_names;
-	order.is_upgraded = group_operation_spares_failed(&order.operation) &&
+	order.is_upgraded = (group_operation_spares_failed(&order.operation) || order.idle_until != 0) &&
 		channel_has_capabilities(task->user.channel, SKILL_V0_9);
 	consumer_admin_init(&self->admin, task->received_at, &order, seed);
 }
@@ -101,6 +101,9 @@ static void finish(struct task *task, const struct consumer_admin *admin)
 	}
 	if (admin->verdict == ADMIN_DONE)
 		put_result(task, admin);
+	else if (admin->verdict == ADMIN_STILL_RUNNING && admin->result.hosts[0] != '\0')
+		api_fail(&task->error, 504, "deadline", "the consumer group is on hold, but records may still run on %s",
+			admin->result.hosts);
 	else
 		api_fail(&task->error, refusals[admin->verdict].status, refusals[admin->verdict].word, "%s",
 			refusals[admin->verdict].text);

@@ -110,12 +110,13 @@ static void deliver(struct task *task, const struct group_claim_task *state, str
 	task_finish(task);
 }
 
-static void refuse(struct task *task, enum stream_lease_verdict verdict)
+static void refuse(struct task *task, const struct stream_lease_answer *answer)
 {
+	const enum stream_lease_verdict verdict = answer->verdict;
 	const char *group = task->request.group.name;
 
 	if (verdict == STREAM_LEASE_ANSWERED)
-		api_fail(&task->error, 404, "not-found", "no record is ready");
+		api_fail_idle(&task->error, "record", stream_lease_answer_reason(answer));
 	else if (verdict == STREAM_LEASE_NO_GROUP)
 		api_fail(&task->error, 404, "no-group",
 			"the stream keeps unfinished records, so only create-group can create '%s'", group);
@@ -168,7 +169,7 @@ static void on_answer(struct task *task, const struct client_fact *fact)
 	else if (state->phase == CLAIM_ASKS)
 		state->phase = CLAIM_CONFIRMS;
 	else
-		refuse(task, answer.verdict);
+		refuse(task, &answer);
 }
 
 const struct task_handler handler_group_claim = {

@@ -5,6 +5,7 @@
  */
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/leader_call.h"
+#include "core/wire/skill.h"
 #include "program/formats/json_put.h"
 
 #define CLOCK_MARGIN 20 /* a lease is reported shorter by this fraction, for clocks that run at different rates */
@@ -41,12 +42,44 @@ static struct stream_lease_request request_of(const struct task *task, struct gr
 	return request;
 }
 
+/* A renewal under a longer ttl extends the lease. */
+static void extend(struct buffer *leases, msec ttl)
+{
+	struct buffer extended = {0};
+
+	for (size_t n = 0; n < leases->size / STREAM_LEASE_SIZE; n++) {
+		struct stream_lease lease = stream_lease_at(buffer_bytes(leases), n);
+
+		lease.holder = stream_holder_with_ttl(lease.holder, msec_max(ttl, stream_holder_ttl(lease.holder)));
+		stream_lease_put(&extended, &lease);
+	}
+	buffer_fini(leases);
+	*leases = extended;
+}
+
+/* Returns false after it has set task.error. A leader of 0.8 would ignore the delay of a release. */
+static bool read_leases(struct task *task, struct buffer *leases)
+{
+	const struct api_value *member = task->request.member;
+	bool postpones = task->request.action == API_DO_GROUP_RELEASE && member[API_RETRY_DELAY].number > 0;
+
+	if (!api_group_read_leases(member, leases, &task->error))
+		return false;
+	if ((postpones || member[API_LEASE_TTL].name) && !channel_has_capabilities(task->user.channel, SKILL_V0_9)) {
+		task_explain(task, ERROR_OLDER_MEMBER);
+		return false;
+	}
+	if (member[API_LEASE_TTL].name)
+		extend(leases, (msec)member[API_LEASE_TTL].number);
+	return true;
+}
+
 static void step(struct task *task)
 {
 	struct group_lease_task *state = task->state;
 	struct buffer body = {0};
 
-	if (state->leases.size == 0 && !api_group_read_leases(task->request.member, &state->leases, &task->error)) {
+	if (state->leases.size == 0 && !read_leases(task, &state->leases)) {
 		task_finish(task);
 		return;
 	}

@@ -13,8 +13,12 @@ struct job_task {
 	msec sent_at;
 };
 
-static bool needs_new_command(const struct api_value *member)
+static bool needs_new_command(const struct api_request *request)
 {
+	const struct api_value *member = request->member;
+
+	if (request->action == API_DO_RENEW_JOB && member[API_LEASE_TTL].name)
+		return true;
 	return member[API_LEASES].name || member[API_ERROR].name || member[API_RETRY_DELAY].name || member[API_REJECT].name;
 }
 
@@ -23,7 +27,7 @@ static void step(struct task *task)
 	const struct api_handle *lease = &task->handle;
 	const struct api_value *status = &task->request.member[API_STATUS];
 
-	if (needs_new_command(task->request.member)) {
+	if (needs_new_command(&task->request)) {
 		task_hand_over(task, &handler_job_leases);
 		return;
 	}

@@ -61,14 +61,17 @@ static void report_refusal(const char *stream, const char *group, const struct c
 
 static void report_running(const char *group, const struct group_result *result)
 {
+	const char *check = result->hosts[0] != '\0' ? "; check " : "";
+
 	if (result->lost_members > 0)
 		report("deadline", NULL,
-			"consumer group '%s' is on hold, but has lost the link to %" PRIu64 " member%s that may run commands; "
+			"consumer group '%s' is on hold, but has lost the link to %" PRIu64
+			" member%s that may run commands%s%s; "
 			"if you know that those have ended, add --assume-dead",
-			group, result->lost_members, result->lost_members == 1 ? "" : "s");
+			group, result->lost_members, result->lost_members == 1 ? "" : "s", check, result->hosts);
 	else
-		report("deadline", NULL, "consumer group '%s' is on hold, but %" PRIu64 " of its records still run", group,
-			result->running);
+		report("deadline", NULL, "consumer group '%s' is on hold, but %" PRIu64 " of its records still run%s%s", group,
+			result->running, check, result->hosts);
 }
 
 static int report_verdict(struct stream_client *client)

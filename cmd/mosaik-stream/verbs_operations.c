@@ -108,6 +108,7 @@ int verbs_pause(const struct stream_invocation *invocation)
 	verbs_open(&client, invocation, ACCESS_WORK);
 	order.operation.flags = invocation->settings->assume_dead ? OPERATION_ASSUMES_DEAD : 0;
 	order.idle_until = common->has_wait ? msec_max(1, msec_after(remote_started(client.remote), common->wait)) : 0;
+	order.is_upgraded = common->has_wait && client.status == EXIT_YES && remote_has_capabilities(client.remote, SKILL_V0_9);
 	(void)verbs_admin_run(&client, order, NO_POSITION);
 	return verbs_close(&client, NULL);
 }
@@ -175,10 +176,10 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 	order.operation.is_for_all = invocation->count == 1;
 	order.operation.offsets = buffer_bytes(&offsets);
 	verbs_open(&client, invocation, ACCESS_WORK);
-	if (kind == OPERATION_DISMISS && order.operation.is_for_all && !invocation->settings->records.all) {
+	if (kind == OPERATION_DISMISS && order.operation.is_for_all && !invocation->settings->records.all)
 		order.operation.flags = OPERATION_SPARES_FAILED;
+	if (order.operation.flags != 0 || kind == OPERATION_END_LEASES)
 		order.is_upgraded = client.status == EXIT_YES && remote_has_capabilities(client.remote, SKILL_V0_9);
-	}
 	if (verbs_admin_run(&client, order, NO_POSITION) && group_operation_spares_failed(&order.operation))
 		warn_spared(&client.admin, invocation->operand[0]);
 	*out = client.admin.result;
@@ -188,7 +189,9 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 			report("not-found", NULL,
 				"%s %" PRIu64 " of %zu records: the other offsets are not those of %s records",
 				kind == OPERATION_DISMISS ? "dismissed" : "retrying", out->records, count,
-				kind == OPERATION_RETRY_NOW ? "delayed" : "failed");
+				kind == OPERATION_RETRY_NOW            ? "delayed"
+					: kind == OPERATION_END_LEASES ? "leased"
+								       : "failed");
 		client.status = EXIT_NO;
 	}
 	buffer_fini(&offsets);
@@ -197,10 +200,14 @@ static int operate_on_records(const struct stream_invocation *invocation, enum g
 
 int verbs_retry(const struct stream_invocation *invocation)
 {
+	const struct stream_settings *settings = invocation->settings;
 	struct group_result result;
 
-	return operate_on_records(invocation, invocation->settings->records.now ? OPERATION_RETRY_NOW : OPERATION_RETRY,
-		&result);
+	if (!settings->assume_dead)
+		return operate_on_records(invocation, settings->records.now ? OPERATION_RETRY_NOW : OPERATION_RETRY, &result);
+	if (invocation->count == 1 && !settings->records.all)
+		usage_error("retry --assume-dead takes offsets or --all");
+	return operate_on_records(invocation, OPERATION_END_LEASES, &result);
 }
 
 int verbs_dismiss(const struct stream_invocation *invocation)

@@ -15,6 +15,7 @@ static void add_job(struct pool_world *world, const struct bytes part[PARTS], ui
 	if (caller->jobs == caller->count)
 		return;
 	caller->tries[caller->jobs] = attempt;
+	caller->run_limit[caller->jobs] = caller->limit > 0 ? caller->limit + world->job[key].shared : 0;
 	caller->attempt[caller->jobs++] = (struct job_attempt){.job = key,
 		.revision = bytes_get_be64(part[PART_VALUE].data),
 		.token = token};
@@ -27,7 +28,7 @@ static void on_first(struct pool_world *world, uint64_t token, const struct resu
 
 	if (result->values != PARTS || !pqueue_terms_read(result, &terms))
 		return;
-	caller->limit = terms.attempts_max;
+	caller->limit = terms.attempts_max > 0 ? terms.attempts_max - world->job[result->value[PART_KEY].data[0]].shared : 0;
 	caller->step = CALLER_CLAIMS_MORE;
 	add_job(world, result->value, result->count & ~WORKER_SUSPECT, token);
 }
@@ -43,7 +44,7 @@ static void on_more(struct pool_world *world, const struct result *result)
 	for (struct pqueue_claimed job; pqueue_claimed_next(&rest, &job); world->count[CLAIMED_MORE]++)
 		add_job(world, job.part, job.attempt, job.token);
 	for (size_t i = 0; i < caller->jobs; i++) {
-		require(world, caller->jobs == 1 || caller->limit == 0 || caller->tries[i] < caller->limit,
+		require(world, caller->jobs == 1 || caller->limit == 0 || caller->tries[i] < caller->run_limit[i],
 			"a last attempt has shared a batch");
 		job_world_begin_attempt(world, caller->attempt[i].job, caller->attempt[i].token);
 		caller->attempt[i].phase = ATTEMPT_RUNNING;
@@ -65,10 +66,10 @@ static void on_settled(struct pool_world *world, const struct result *result)
 		require(world, !holds || (!is_changed && job->token == attempt->token), "a lost lease was accepted");
 		require(world, !holds || job->is_stored == (caller->settlement != PQUEUE_ACKNOWLEDGES),
 			"a settlement has removed the wrong jobs");
-		if (holds && caller->settlement == PQUEUE_FAILS)
+		if (holds && (caller->settlement == PQUEUE_FAILS || caller->settlement == PQUEUE_FAILS_IN_BATCH))
 			job_world_commit_failure(world,
-				&(struct pool_intent){INTENT_FAILURE, caller->limit, attempt->job, caller->tries[i],
-					caller->failure});
+				&(struct pool_intent){INTENT_FAILURE, caller->run_limit[i], attempt->job, caller->tries[i],
+					caller->failure, caller->settlement});
 		if (holds && caller->settlement == PQUEUE_RENEWS)
 			attempt->stop_at = world->now + caller->span;
 		world->count[SETTLED] += holds;
@@ -106,6 +107,8 @@ static void put_settlement(struct pool_world *world, struct buffer *out)
 		if (caller->settlement != PQUEUE_RENEWS)
 			attempt->phase = ATTEMPT_GONE;
 	}
+	if (caller->settlement == PQUEUE_FAILS && caller->jobs > 1 && is_latest(world))
+		caller->settlement = PQUEUE_FAILS_IN_BATCH;
 	pqueue_settle(out, caller->settlement, buffer_bytes(&leases), &caller->failure);
 	buffer_fini(&leases);
 }

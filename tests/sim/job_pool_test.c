@@ -16,6 +16,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/rng.h"
+#include "core/work/attempt_rule.h"
 #include "stores/collections/change.h"
 #include "stores/collections/export.h"
 #include "stores/collections/pqueue_control.h"
@@ -36,7 +37,8 @@
 static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
 	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes", "suspects",
 	"backoffs", "rejections", "pauses", "edits", "ended backoffs", "restores", "jobs in batches",
-	"further jobs of exchanges", "further jobs of the gateway", "settled leases"};
+	"further jobs of exchanges", "further jobs of the gateway", "settled leases", "shared runs", "postponed jobs",
+	"idle workers that left work", "idle workers that left none"};
 
 static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 
@@ -84,7 +86,7 @@ static void notify_workers(struct pool_world *world, struct bytes change)
 static void on_claimed(struct pool_world *world, const struct queued_job *job)
 {
 	require(world, !world->is_on_hold, "a job was claimed during a pause");
-	require(world, world->now >= job->not_before, "a job was claimed before its due time");
+	require(world, world->now >= msec_max(job->not_before, job->postponed_until), "a job was claimed before its due time");
 	require(world, !job->has_failed, "a failed job was claimed");
 }
 
@@ -128,9 +130,11 @@ static void publish(struct pool_world *world, struct bytes encoded)
 
 static void update_member(struct pool_world *world)
 {
+	uint64_t capabilities = (is_upgraded(world) ? SKILL_V0_8 : 0) | (is_latest(world) ? SKILL_V0_9 : 0);
+
 	world->queue.ops->set_time(world->queue.self, world->now);
 	world->queue.ops->set_group(world->queue.self,
-		&(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN, is_upgraded(world) ? SKILL_V0_8 : 0, NULL});
+		&(struct state_group){PQUEUE_WALL_MIN, PQUEUE_WALL_MIN, capabilities, NULL});
 }
 
 /* Replaces the command by its result. Returns the version of the answer. Members have different clocks. */
@@ -152,6 +156,8 @@ static uint64_t apply(struct pool_world *world, struct buffer *command)
 	proposed = buffer_bytes(stamped.size > 0 ? &stamped : command);
 	require(world, is_upgraded(world) || !(world->queue.ops->needs(world->queue.self, proposed) & SKILL_V0_8),
 		"a new command was used before the end of the upgrade");
+	require(world, is_latest(world) || !(world->queue.ops->needs(world->queue.self, proposed) & SKILL_V0_9),
+		"a command of 0.9 was used before the end of its upgrade");
 	world->queue.ops->apply(world->queue.self, &moment, proposed, &result, &changes);
 	for (size_t from = 0; from < changes.size; from += in.at) {
 		cbor_init(&in, bytes_of(changes.data + from, changes.size - from));
@@ -177,7 +183,8 @@ static void push(struct pool_world *world, uint8_t job)
 	bytes_put_be64(value, ++world->job[job].revision);
 	world->job[job].has_failed = false;
 	world->job[job].is_stored = true;
-	world->job[job].not_before = 0;
+	world->job[job].not_before = world->job[job].postponed_until = 0;
+	world->job[job].shared = 0;
 	pqueue_push(&command, &(struct pqueue_entry){bytes_of_text("1"), bytes_of(&job, 1), bytes_of(value, size)});
 	apply(world, &command);
 	buffer_fini(&command);
@@ -260,7 +267,7 @@ static void retry_now(struct pool_world *world, uint8_t job)
 		require(world, world->now >= world->job[job].not_before, "retry --now has skipped a job in its backoff");
 		return;
 	}
-	world->job[job].not_before = 0;
+	world->job[job].not_before = world->job[job].postponed_until = 0;
 	world->count[HASTENED]++;
 }
 
@@ -289,8 +296,10 @@ static void restore(struct pool_world *world)
 	require(world, operate(world, &command).outcome == OUTCOME_DONE, "a restore has failed");
 	staging_end(&command, &upload);
 	(void)operate(world, &command);
-	for (size_t job = 0; job < JOBS; job++)
+	for (size_t job = 0; job < JOBS; job++) {
 		world->job[job].has_error = false;
+		world->job[job].shared = 0;
+	}
 	world->count[RESTORES]++;
 }
 
@@ -435,8 +444,11 @@ static void check_claim(struct pool_world *world, const struct pool_intent *clai
 	if (result->values == 0 && !result->left_out)
 		return;
 	require(world, pqueue_terms_read(result, &terms) == is_upgraded(world), "a claim shows the wrong version");
-	require(world, !is_upgraded(world) || terms.attempts_max == (expected < PQUEUE_UNLIMITED ? expected : 0),
-		"a claim has the wrong limit");
+	if (!is_upgraded(world) || result->left_out)
+		return;
+	expected = attempt_limit(expected < PQUEUE_UNLIMITED ? expected : 0,
+		world->job[result->value[PART_KEY].data[0]].shared);
+	require(world, terms.attempts_max == expected, "a claim has the wrong limit");
 }
 
 static void check_exchange(struct pool_world *world, const struct pool_intent *intent, struct bytes claims)
@@ -462,8 +474,31 @@ static void update_model(struct pool_world *world, const struct pool_message *re
 		check_claim(world, &request->intent, &result);
 	else if (request->intent.kind == INTENT_EXCHANGE)
 		check_exchange(world, &request->intent, result.value[1]);
-	else if (request->intent.kind == INTENT_FAILURE)
+	else if (request->intent.kind == INTENT_FAILURE && result.count > 0)
 		job_world_commit_failure(world, &request->intent);
+}
+
+/* A job that is ready or in its backoff must be reported, and a reason with work needs a job that is ready or delayed. */
+static void check_reason(struct pool_world *world, struct pool_worker *worker, enum idle_reason reason)
+{
+	struct buffer query = {0}, answer = {0};
+	struct pqueue_status status;
+	bool waits = false, may_wait = false;
+
+	for (uint8_t job = 0; job < JOBS; job++) {
+		pqueue_get_status(&query, bytes_of(&job, 1));
+		struct result found = ask(world, &query, &answer);
+
+		if (found.outcome != OUTCOME_DONE || !pqueue_status_read(&found, &status))
+			continue;
+		waits |= status.phase == PQUEUE_IS_READY || world->now < world->job[job].not_before;
+		may_wait |= status.phase == PQUEUE_IS_READY || status.phase == PQUEUE_IS_DELAYED;
+	}
+	buffer_fini(&answer);
+	require(world, idle_reason_has_work(reason) ? may_wait : !waits, "an idle reason does not match the jobs");
+	require(world, (reason == IDLE_ON_HOLD) == (world->is_on_hold && idle_reason_has_work(reason)),
+		"an idle reason does not match the pause");
+	worker->work_waited = waits;
 }
 
 /* A request is executed even if its link has ended since. */
@@ -474,6 +509,10 @@ static void serve(struct pool_world *world, struct pool_message *request)
 	answer.version = world->position;
 	if (world->now < world->leaderless_until || has_fault(world, 30)) {
 		answer.reason = has_fault(world, 2) ? ERROR_INDETERMINATE : ERROR_NOT_LEADER;
+	} else if (request->intent.kind == INTENT_REASON && !is_upgraded(world)) {
+		answer.reason = ERROR_MALFORMED;
+	} else if (request->intent.settlement > PQUEUE_RELEASES && !is_latest(world)) {
+		answer.reason = ERROR_OLDER_MEMBER;
 	} else if (request->kind == POOL_QUERY) {
 		struct buffer result = {0};
 
@@ -481,6 +520,8 @@ static void serve(struct pool_world *world, struct pool_message *request)
 		buffer_fini(&request->bytes);
 		request->bytes = result;
 		world->count[FETCHED]++;
+		if (request->intent.kind == INTENT_REASON && request->link == request->worker->link)
+			check_reason(world, request->worker, pqueue_idle_reason_read(buffer_bytes(&result)));
 	} else {
 		answer.version = apply(world, &request->bytes);
 		update_model(world, request);
@@ -580,10 +621,13 @@ static void follow_command(struct pool_world *world, struct job_attempt *attempt
 	attempt->phase = attempt->first->phase;
 }
 
-static struct work_failure draw_failure(struct pool_world *world)
+/* A persistent command, which can postpone its job, gets no batches. */
+static struct work_failure draw_failure(struct pool_world *world, const struct pool_worker *worker)
 {
 	struct work_failure failure = WORK_FAILURE(1);
 
+	if (worker->pool.options.batch.size == 0 && has_fault(world, 5))
+		return (struct work_failure){.status = WORK_POSTPONED, .delay = (msec)rng_below(&world->rng, 3) * 5000};
 	failure.is_rejected = has_fault(world, 4) || (world->phase == PHASE_BAD_JOB && rng_below(&world->rng, 3) == 0);
 	if (has_fault(world, 3))
 		failure.delay = (msec)rng_below(&world->rng, 5) * 5000;
@@ -607,7 +651,7 @@ static void run_guardian(struct pool_world *world, struct pool_worker *worker, s
 	} else if (exits && (is_broken(world, worker) || attempt->has_bad_job || has_fault(world, 5))) {
 		trace(world, worker, "fails job", attempt->job);
 		attempt->how = has_fault(world, 4) ? JOB_EXIT_NOT_STARTED : JOB_EXIT_FAILURE;
-		attempt->failure = draw_failure(world);
+		attempt->failure = draw_failure(world, worker);
 		attempt->phase = ATTEMPT_GONE;
 	} else if (exits) {
 		trace(world, worker, "finishes job", attempt->job);
@@ -628,6 +672,11 @@ static void supervise(struct pool_world *world, struct job_pool *pool, struct jo
 		bool timed_out = attempt->how == JOB_EXIT_LEASE_OVER && job_pool_has_timed_out(pool, world->now, slot);
 
 		job_pool_on_exit(pool, world->now, slot, timed_out ? JOB_EXIT_TIMEOUT : attempt->how, &attempt->failure);
+		for (const struct job_slot *job = slot; job != NULL && job->state == JOB_SWEEPING; job = job->next)
+			require(world,
+				job->verdict != JOB_FAILED ||
+					(job->settlement == PQUEUE_FAILS_IN_BATCH) == (slot->next != NULL),
+				"a run counts although it was shared, or the reverse");
 		require(world, !timed_out || slot->verdict == JOB_FAILED, "a timeout did not count as an attempt");
 		world->count[TIMEOUTS] += timed_out;
 	}
@@ -673,12 +722,14 @@ static void start_worker(struct pool_world *world, struct pool_worker *worker)
 			.take.tries_max = 3};
 	else if (world->phase != PHASE_FAULTS)
 		options.take.tries_max = is_upgraded(world) ? 0 : 2;   /* see run_phase */
+	options.idle = options.jobs_max == 0 && has_fault(world, 3) ? 1 + (msec)rng_below(&world->rng, 3000) : 0;
 	options.exchanges = options.jobs_max == 0;
 	options.spare = options.exchanges && options.batch.size == 0 ? options.slots : 0;
 	options.slots += options.spare;
 	bytes_put_be64(options.take.holder.byte + 8, rng_next(&world->rng));
 	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
 	job_pool_init(&worker->pool, &options);
+	worker->pool.member_has_0_9 = true;
 	trace(world, worker, "starts; slots:", options.slots);
 }
 
@@ -686,6 +737,12 @@ static void end_worker(struct pool_world *world, struct pool_worker *worker, enu
 {
 	trace(world, worker, reason == CRASHES ? "crashes; jobs:" : "exits; jobs:", worker->pool.started);
 	world->count[reason]++;
+	if (worker->pool.phase == JOB_POOL_IDLED) {
+		require(world, !worker->work_waited || idle_reason_has_work(worker->pool.reason),
+			"a worker has idled without a reason while work waited");
+		require(world, worker->pool.reason != IDLE_WITHHELD, "a worker has idled although it could claim a job");
+		world->count[idle_reason_has_work(worker->pool.reason) ? IDLED_WITH_WORK : IDLED_WITHOUT_WORK]++;
+	}
 	job_pool_fini(&worker->pool);
 	worker->is_up = false;
 	worker->link = 0;
@@ -696,10 +753,12 @@ static struct pool_intent intent_of(const struct job_pool *pool, const struct jo
 	if (slot->state == JOB_CLAIMING)
 		return (struct pool_intent){.kind = slot->form == JOB_SENT_IN_EXCHANGE ? INTENT_EXCHANGE : INTENT_CLAIM,
 			.limit = pool->options.take.tries_max};
+	if (slot->form == JOB_SENT_IDLE_CHECK)
+		return (struct pool_intent){.kind = INTENT_REASON};
 	if (slot->state != JOB_RETURNING || slot->verdict != JOB_FAILED)
 		return (struct pool_intent){.kind = INTENT_OTHER};
 	return (struct pool_intent){INTENT_FAILURE, slot->attempts_max, slot->part[PART_KEY].data[0], slot->attempt,
-		slot->failure};
+		slot->failure, slot->settlement};
 }
 
 static void send_request(struct pool_world *world, struct pool_worker *worker, struct job_slot *slot)
@@ -887,6 +946,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	world->queue = collection_new(&shape);
 	world->workers = 2 + rng_below(&world->rng, WORKERS_MAX - 1);
 	world->upgraded_at = rng_below(&world->rng, 5) == 0 ? MSEC_NEVER : within(world, FAULTS_UNTIL / 2);
+	world->latest_at = rng_below(&world->rng, 4) == 0 ? MSEC_NEVER
+							  : msec_max(world->upgraded_at, within(world, FAULTS_UNTIL / 2));
 	world->count = count;
 	world->is_verbose = is_verbose;
 	run_until_settled(world);

@@ -27,6 +27,17 @@ void job_world_commit_failure(struct pool_world *world, const struct pool_intent
 	struct queued_job *job = &world->job[intent->job];
 	msec delay = range.first;
 
+	if (intent->settlement == PQUEUE_POSTPONES) {
+		require(world, !job->has_failed || (intent->limit > 0 && intent->attempt > intent->limit),
+			"a postponed job has failed");
+		job->postponed_until = job->has_failed ? 0 : world->now + intent->failure.delay;
+		world->count[POSTPONED]++;
+		return;
+	}
+	if (intent->settlement == PQUEUE_FAILS_IN_BATCH) {
+		job->shared++;
+		world->count[SHARED_RUNS]++;
+	}
 	require(world,
 		job->has_failed == (intent->failure.is_rejected || (intent->limit > 0 && intent->attempt >= intent->limit)),
 		"a job has failed too early, or not at all");

@@ -38,6 +38,10 @@ enum counter {
 	EXCHANGED,
 	CLAIMED_MORE,
 	SETTLED,
+	SHARED_RUNS,
+	POSTPONED,
+	IDLED_WITH_WORK,
+	IDLED_WITHOUT_WORK,
 	COUNTERS
 };
 
@@ -46,6 +50,8 @@ struct queued_job {
 	uint64_t succeeded;   /* the last revision whose command has succeeded */
 	uint64_t token;       /* of the last attempt */
 	msec not_before;      /* the end of its committed backoff */
+	msec postponed_until;
+	uint8_t shared; /* its committed failures in a batch, which raise its limit */
 	bool is_stored;       /* it was pushed, and not acknowledged since */
 	bool has_failed;
 	bool has_error;       /* with has_failed */
@@ -67,6 +73,7 @@ struct pool_worker {
 	struct job_pool pool;
 	struct job_attempt attempt[SLOTS_MAX];
 	bool is_up, is_woken;
+	bool work_waited; /* when the queue last told it a reason */
 	uint64_t link;   /* 0: disconnected */
 	msec paused_until, cut_until, slow_until;
 	msec last_arrival;   /* keeps the messages of the link in order */
@@ -75,10 +82,11 @@ struct pool_worker {
 struct pool_caller { /* of the gateway */
 	enum { CALLER_CLAIMS, CALLER_CLAIMS_MORE, CALLER_SETTLES } step;
 	struct id holder;
-	uint32_t span, limit; /* of its leases in msec, and of their attempts */
+	uint32_t span, limit; /* of its leases in msec, and of their attempts without shared runs */
 	size_t count, jobs; /* that it has requested, and that it has */
 	struct job_attempt attempt[PARALLEL_MAX];
 	uint64_t tries[PARALLEL_MAX];
+	uint32_t run_limit[PARALLEL_MAX];
 	enum pqueue_settlement settlement; /* the last one */
 	struct work_failure failure;
 };
@@ -87,11 +95,12 @@ enum pool_message_kind { POOL_COMMAND, POOL_QUERY, POOL_ANSWER, POOL_CHANGE };
 
 /* What a request means for the model. */
 struct pool_intent {
-	enum { INTENT_OTHER, INTENT_CLAIM, INTENT_EXCHANGE, INTENT_FAILURE } kind;
+	enum { INTENT_OTHER, INTENT_CLAIM, INTENT_EXCHANGE, INTENT_FAILURE, INTENT_REASON } kind;
 	uint32_t limit;   /* of a claim: the worker's own; of a failure: the one in force */
 	uint8_t job;
 	uint64_t attempt;
 	struct work_failure failure;   /* only the size of its error counts */
+	enum pqueue_settlement settlement; /* of a failure */
 };
 
 struct pool_message {
@@ -114,6 +123,7 @@ struct pool_world {
 	struct rng rng;
 	msec now, leaderless_until;
 	msec upgraded_at;          /* the members have only the commands of 0.7 before */
+	msec latest_at;            /* and only those of 0.8 before this */
 	struct store_settings edited;
 	bool is_on_hold;
 	struct state queue;
@@ -137,6 +147,11 @@ static inline void require(struct pool_world *world, bool holds, const char *fai
 static inline bool has_fault(struct pool_world *world, uint64_t one_in)
 {
 	return world->now < FAULTS_UNTIL && rng_below(&world->rng, one_in) == 0;
+}
+
+static inline bool is_latest(const struct pool_world *world)
+{
+	return world->now >= world->latest_at;
 }
 
 /* job_pool_world.c: the model */

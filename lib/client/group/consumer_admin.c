@@ -139,7 +139,7 @@ static void on_found(struct consumer_admin *admin)
 		end(admin, compare(order, &admin->group));
 	else if (misses_records(admin))
 		end(admin, ADMIN_MISSED);
-	else if (may_discard_spared(admin))
+	else if (may_discard_spared(admin) || (order->operation.kind == OPERATION_END_LEASES && !order->is_upgraded))
 		fail(admin, ERROR_OLDER_MEMBER);
 	else if (order->action == ADMIN_OPERATE)
 		admin->phase = ADMIN_AT_LEADER;
@@ -239,6 +239,7 @@ static void encode_request(const struct consumer_admin *admin, struct buffer *ou
 	struct buffer body = {0};
 
 	operation.group = admin->stored.name;
+	operation.flags |= admin->order.is_upgraded && admin->order.idle_until != 0 ? OPERATION_NAMES_HOSTS : 0;
 	operation.after = group_receipts_count(admin->group.receipts);
 	group_operation_encode(&operation, &body);
 	stream_request_encode(&(struct stream_request){admin->request, buffer_bytes(&body)}, out);

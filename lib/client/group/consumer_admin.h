@@ -29,7 +29,7 @@ struct admin_order {
 	msec date; /* as in stream_query_offset_at */
 	struct group_operation operation; /* without `group`, `after` and `offset` */
 	msec idle_until; /* a pause waits until nothing runs, at most until this time; 0: it does not wait */
-	bool is_upgraded; /* all replicas have SKILL_V0_9; needed only with OPERATION_SPARES_FAILED */
+	bool is_upgraded; /* all replicas have SKILL_V0_9; for OPERATION_SPARES_FAILED, OPERATION_END_LEASES and result.hosts */
 	/* CREATE */
 	struct group_mode mode;
 	struct bytes criteria;

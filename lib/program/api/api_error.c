@@ -14,6 +14,7 @@ bool api_fail(struct api_error *error, unsigned status, const char *word, const 
 	va_list arguments;
 
 	error->status = status;
+	error->reason = NULL;
 	snprintf(error->word, sizeof error->word, "%s", word);
 	va_start(arguments, format);
 	vsnprintf(error->detail, sizeof error->detail, format, arguments);
@@ -39,12 +40,20 @@ unsigned api_status_of_exit(int status)
 	}
 }
 
+void api_fail_idle(struct api_error *error, const char *item, enum idle_reason reason)
+{
+	(void)api_fail(error, 404, "not-found", "no %s is ready: %s", item, idle_reason_text(reason));
+	error->reason = idle_reason_name(reason);
+}
+
 void api_error_put(const struct api_error *error, enum api_effect effect, struct bytes found, struct buffer *out)
 {
 	json_put_open(out, NULL, '{');
 	json_put_number(out, "status", error->status);
 	json_put_text(out, "error", error->word);
 	json_put_text(out, "detail", error->detail);
+	if (error->reason != NULL)
+		json_put_text(out, "reason", error->reason);
 	if (effect != API_READS_ONLY)
 		json_put_text(out, "applied", effect == API_NOT_APPLIED ? "no" : "unknown");
 	if (found.size > 0) {

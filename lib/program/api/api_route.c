@@ -28,6 +28,7 @@
 #define COLLECTIONS "map vec set cell once pqueue"
 #define WATCH_SUMMARY "Stream the changes, one per line, without end."
 #define RENEW_SUMMARY "Extend a lease by its length."
+#define EXTEND_SUMMARY "Extend leases by their length, which a ttl can raise."
 
 /* The routes that verbs.h lacks. */
 static const struct api_extra {
@@ -48,11 +49,11 @@ static const struct api_extra {
 	{"pqueue", "claim", API_DO_CLAIM, API_GIVES_CLAIM,
 		{0, LEASE_OPTIONS | API_BIT(API_MAX) | API_BIT(API_RETRY) | API_BIT(API_ATTEMPTS) | API_BIT(API_CLAIM_COUNT)},
 		"Take jobs under leases."},
-	{"pqueue", "renew", API_DO_RENEW_JOB, API_GIVES_JOB_LEASE, {0, ANY_LEASES}, RENEW_SUMMARY},
+	{"pqueue", "renew", API_DO_RENEW_JOB, API_GIVES_JOB_LEASE, {0, ANY_LEASES | API_BIT(API_LEASE_TTL)}, EXTEND_SUMMARY},
 	{"pqueue", "ack", API_DO_ACK, API_GIVES_DONE, {0, ANY_LEASES}, "Remove claimed jobs."},
 	{"pqueue", "fail", API_DO_FAIL, API_GIVES_DONE, {0, ANY_LEASES | FAILURE_OPTIONS},
 		"Return claimed jobs, and count the attempt."},
-	{"pqueue", "release", API_DO_RELEASE_JOB, API_GIVES_DONE, {0, ANY_LEASES},
+	{"pqueue", "release", API_DO_RELEASE_JOB, API_GIVES_DONE, {0, ANY_LEASES | API_BIT(API_RETRY_DELAY)},
 		"Return claimed jobs, and count no attempt."},
 	{"pqueue", "retry", API_DO_BATCH, API_GIVES_COUNT,
 		{0, API_BIT(API_KEY) | API_BIT(API_KEYS) | API_BIT(API_ALL) | API_BIT(API_NOW)},
@@ -71,11 +72,12 @@ static const struct api_extra {
 	{"stream", "claim", API_DO_GROUP_CLAIM, API_GIVES_RECORD_CLAIM,
 		{API_BIT(API_AS), LEASE_OPTIONS | API_BIT(API_CLAIM_COUNT) | GROUP_OPTIONS},
 		"Take records of a consumer group under leases."},
-	{"stream", "renew", API_DO_GROUP_RENEW, API_GIVES_RECORD_LEASE, {0, ANY_LEASES}, RENEW_SUMMARY},
+	{"stream", "renew", API_DO_GROUP_RENEW, API_GIVES_RECORD_LEASE, {0, ANY_LEASES | API_BIT(API_LEASE_TTL)},
+		EXTEND_SUMMARY},
 	{"stream", "ack", API_DO_GROUP_ACK, API_GIVES_DONE, {0, ANY_LEASES}, "Finish claimed records."},
 	{"stream", "fail", API_DO_GROUP_FAIL, API_GIVES_DONE, {0, ANY_LEASES | FAILURE_OPTIONS},
 		"Return claimed records, and count the attempt."},
-	{"stream", "release", API_DO_GROUP_RELEASE, API_GIVES_DONE, {0, ANY_LEASES},
+	{"stream", "release", API_DO_GROUP_RELEASE, API_GIVES_DONE, {0, ANY_LEASES | API_BIT(API_RETRY_DELAY)},
 		"Return claimed records, and count no attempt."},
 	{"stream", "info", API_DO_STREAM_INFO, API_GIVES_STREAM_INFO, {0, 0}, "Return the retained offsets and the settings."},
 	{"stream", "mark", API_DO_MARK, API_GIVES_MARK, {API_BIT(API_AS), 0}, "Return the highest number of a publisher."},

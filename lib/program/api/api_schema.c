@@ -19,7 +19,7 @@
 
 /* The members of responses by their type. All others are whole numbers. */
 #define DATA_MEMBERS "priority key value evicted host data"
-#define TEXT_MEMBERS "op lease cursor error detail applied mark_str state last_error"
+#define TEXT_MEMBERS "op lease cursor error detail reason applied mark_str state last_error"
 #define FLAG_MEMBERS "omitted last again is_on_hold"
 #define NULLABLE_MEMBERS "ttl_ms status failed_at ready_at last_error"
 
@@ -52,7 +52,7 @@ static const struct api_object {
 };
 
 static const struct api_object others[] = {
-	{"Problem", "status error detail", "applied", "Found"},
+	{"Problem", "status error detail", "reason applied", "Found"},
 	{"ClaimedJob", LEASE " try", "priority key value", NULL},
 	{"ClaimedRecord", CLAIMED_RECORD, "data again", NULL},
 	{"RenewedLease", "lease valid_ms", "", NULL},

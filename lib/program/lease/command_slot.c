@@ -188,6 +188,6 @@ struct work_failure command_slot_failure(const struct command_slot *slot, int st
 	} else if (slot->persistent != NULL) {
 		failure = worker_failure_of(persistent_command_reply(slot->persistent), status);
 	}
-	failure.is_rejected |= command_style_rejects(slot->command->style, status);
+	failure.is_rejected |= failure.status == status && command_style_rejects(slot->command->style, status);
 	return failure;
 }

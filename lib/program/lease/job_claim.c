@@ -29,6 +29,8 @@ void job_claim_fini(struct job_claim *claim)
 /* Returns false if no request is due. *out borrows from `text`. */
 static bool next_request(struct job_claim *claim, struct job_slot *slot, struct buffer *text, struct client_request *out)
 {
+	if (slot->state == JOB_RETURNING)
+		claim->pool.member_has_0_9 = remote_member_has(claim->remote, SKILL_V0_9);
 	enum job_request kind = job_pool_request(&claim->pool, guardian_clock(), slot, text);
 
 	*out = (struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(text)};
@@ -118,6 +120,21 @@ int job_claim_ask(struct job_claim *claim, bool is_idempotent)
 	job_pool_sent(&claim->pool, guardian_clock(), slot, answer.ticket);
 	on_answer(claim, &answer, is_idempotent && remote_was_repeated(claim->remote));
 	return job_claim_fault(claim);
+}
+
+void job_claim_explain_empty(struct job_claim *claim)
+{
+	struct buffer query = {0};
+	struct client_fact answer;
+
+	pqueue_get_idle_reason(&query);
+	enum error error = remote_ask(claim->remote,
+		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_LOCAL, .bytes = buffer_bytes(&query)}, &answer);
+	enum idle_reason reason = error == OK ? pqueue_idle_reason_read(answer.bytes) : IDLE_UNKNOWN;
+
+	buffer_fini(&query);
+	if (reason > IDLE_EMPTY)
+		inform("no job is ready: %s", idle_reason_text(reason));
 }
 
 int job_claim_remove(struct job_claim *claim, bool highest, struct buffer *result, uint64_t *version)

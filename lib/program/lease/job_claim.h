@@ -30,6 +30,8 @@ int job_claim_fault(const struct job_claim *claim);
 
 /* Sends requests until the slot is RUNNING. EXIT_NO: the queue is empty. */
 int job_claim_take(struct job_claim *claim);
+/* After EXIT_NO: prints the reason, unless the queue is empty or reports none. */
+void job_claim_explain_empty(struct job_claim *claim);
 /* Sends the request that is due, and waits for its answer. is_idempotent: see remote_set_idempotent. EXIT_NO: none is due. */
 int job_claim_ask(struct job_claim *claim, bool is_idempotent);
 /*

@@ -9,6 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/text.h"
 #include "core/wire/json.h"
+#include "core/work/attempt_rule.h"
 #include "program/formats/json_put.h"
 #include "program/host/coprocess.h"
 
@@ -62,11 +63,14 @@ static bool read_delay(const struct json_value *seconds, msec *out)
 static enum worker_reply read_failure(const struct json_object *object, struct worker_failure *failure)
 {
 	const struct json_value *reject = find_given(object, "reject"), *delay = find_given(object, "delay");
-	const struct json_value *error = find_given(object, "error");
+	const struct json_value *error = find_given(object, "error"), *release = find_given(object, "release");
 
 	if ((reject != NULL && reject->kind != JSON_LITERAL) || (delay != NULL && !read_delay(delay, &failure->delay)))
 		return WORKER_REPLY_WRONG;
+	if (release != NULL && release->kind != JSON_LITERAL)
+		return WORKER_REPLY_WRONG;
 	failure->is_rejected = reject != NULL && text_is(reject->text, "true");
+	failure->is_released = release != NULL && text_is(release->text, "true") && !failure->is_rejected;
 	failure->has_delay = delay != NULL;
 	if (error != NULL)
 		keep_error(error->text, failure);
@@ -130,6 +134,8 @@ enum worker_reply worker_protocol_parse(enum worker_protocol protocol, struct by
 
 struct work_failure worker_failure_of(const struct worker_failure *reply, int status)
 {
+	if (reply->is_released)
+		return (struct work_failure){.status = WORK_POSTPONED, .delay = reply->has_delay ? reply->delay : 0};
 	return (struct work_failure){.status = status,
 		.is_rejected = reply->is_rejected,
 		.delay = reply->has_delay ? reply->delay : MSEC_NEVER,

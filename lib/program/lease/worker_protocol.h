@@ -29,6 +29,7 @@ struct worker_job {
 /* The optional parts of a reply that reports a failure. Zeroed, it has none. */
 struct worker_failure {
 	bool is_rejected;
+	bool is_released; /* it is no failure, and the job returns after `delay` */
 	bool has_delay;
 	msec delay;
 	size_t error_size;

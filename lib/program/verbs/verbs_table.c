@@ -293,10 +293,11 @@ static const struct verb pqueue_verbs[] = {
 	{{"dismiss", "STORE", "reset the number of evicted jobs", WRITES,
 		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},
-	{{"retry", "STORE KEY...|-|--all", "requeue failed jobs (- is stdin)", WRITES " all now",
+	{{"retry", "STORE KEY...|-|--all", "requeue failed jobs (- is stdin)", WRITES " all now assume-dead",
 		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
 		"not that of a failed job. With -, read the keys from stdin. With --now, end\n"
-		"the backoff of these waiting jobs instead; without a KEY, of all."}, .action = VERB_DO_RETRY},
+		"the backoff of these waiting jobs instead; without a KEY, of all. With\n"
+		"--assume-dead, end the leases that a dead worker has on these keys."}, .action = VERB_DO_RETRY},
 	{{"pause", "STORE", "start no more jobs", WRITES,
 		"Give no job to any worker until resume. Running jobs finish; pushes succeed.\n"
 		"With -w DUR, also wait until no job runs."},

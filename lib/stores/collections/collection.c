@@ -317,6 +317,8 @@ static uint64_t needs(const void *self, struct bytes command)
 		return revision_command_needs(command);
 	if ((op >= JOB_GOVERNED && op <= JOB_SETTLE) || op == JOB_EXCHANGE)
 		return SKILL_V0_8;
+	if (op > JOB_EXCHANGE)
+		return SKILL_V0_9;
 	return (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0) | pqueue_conditions_need(command);
 }
 
@@ -506,13 +508,17 @@ static void put_item(const struct collection *self, enum item_form form, const s
 }
 
 /* [null, key, what is known beside its value] */
-static void put_beside(const struct tree_entry *entry, struct buffer *item)
+static void put_beside(const struct tree_entry *entry, enum item_form form, struct buffer *item)
 {
+	struct bytes known = tree_entry_value(entry);
+	struct buffer storage = {0};
+
 	buffer_clear(item);
 	cbor_put_array(item, 3);
 	cbor_put_null(item);
 	cbor_put_bytes(item, tree_entry_key(entry));
-	cbor_put_bytes(item, tree_entry_value(entry));
+	cbor_put_bytes(item, form == ITEMS_OF_BACKUP ? hold_for_backup(known, &storage) : known);
+	buffer_fini(&storage);
 }
 
 /* [null, null, age] */
@@ -549,7 +555,7 @@ bool collection_items(void *frozen, enum item_form form, uint64_t *cursor, size_
 			if (i == 0)
 				put_item(self, form, tree_next(&walk), &item);
 			else
-				put_beside(tree_next(&walk), &item);
+				put_beside(tree_next(&walk), form, &item);
 			cbor_put_bytes(out, buffer_bytes(&item));
 		}
 		first += count;
@@ -631,7 +637,7 @@ static enum error restore_age(struct collection *self, struct cbor *in)
 	return OK;
 }
 
-static enum error restore_beside(struct collection *self, struct cbor *in)
+static enum error restore_beside(struct collection *self, enum item_form form, struct cbor *in)
 {
 	struct bytes key, known;
 	struct parts parts;
@@ -645,7 +651,7 @@ static enum error restore_beside(struct collection *self, struct cbor *in)
 		return ERROR_MALFORMED;
 	if (known.size == 8)
 		return expiry_restore(self, key, known);
-	if (self->due.root != NULL || hold_restore(self, key, known) != OK)
+	if (self->due.root != NULL || (form == ITEMS_OF_BACKUP && hold_has_shared_runs(known)) || hold_restore(self, key, known) != OK)
 		return ERROR_MALFORMED;
 	if (!(self->kind->mask & WITH_PRIORITY) || !hold_takes_out(self, key) || tree_get(&self->tree, key) == NULL)
 		return OK;
@@ -667,7 +673,7 @@ enum error collection_add_item(void *self, enum item_form form, struct bytes ite
 	keep_hash_up(collection);
 	count = cbor_init_list(&in, item, PARTS);
 	if (count == PARTS && cbor_peek(&in) == CBOR_NULL)
-		return restore_beside(collection, &in);
+		return restore_beside(collection, form, &in);
 	for (unsigned part = 0; part < PARTS; part++) {
 		if (parts.mask & PART_BIT(part))
 			parts.part[part] = cbor_bytes(&in);

@@ -33,7 +33,8 @@ enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END 
 enum job_op {   /* of pqueue */
 	JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL, JOB_GATED, JOB_TIME, JOB_DISMISS, JOB_RENEW_FOR,
 	JOB_GOVERNED, JOB_FAIL_WITH, JOB_RETRY_NOW, JOB_PAUSE, JOB_RESUME, JOB_CLAIM_MORE, JOB_SETTLE,
-	JOB_EXCHANGE = 80   /* 64 to 79 are for maps */
+	JOB_EXCHANGE = 80,   /* 64 to 79 are for maps */
+	JOB_JITTERED, JOB_AMEND, JOB_END_LEASES
 };
 enum revision_op { REVISION_STAMP = 64, REVISION_TRANSACTION };   /* of map */
 enum { MAP_INCREMENT = 66, MAP_EXACT_INCREMENT };
@@ -51,7 +52,7 @@ enum pqueue_op {
 };
 enum pqueue_query {
 	PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_FAILURES,
-	PQUEUE_ERRORS, PQUEUE_STATUS, PQUEUE_PAUSE, PQUEUE_COUNT, PQUEUE_DELAYED, PQUEUE_QUERIES
+	PQUEUE_ERRORS, PQUEUE_STATUS, PQUEUE_PAUSE, PQUEUE_COUNT, PQUEUE_DELAYED, PQUEUE_IDLE, PQUEUE_QUERIES
 };
 
 /* A queue is ungoverned until its first command of pqueue_control.h, and so long its snapshots are those of 0.7. */
@@ -117,6 +118,7 @@ struct call {
 	uint64_t ttl;                /* or get this TTL in msec; 0: none */
 	msec wall;                   /* set by pqueue_stamp; 0: the command has no stamp */
 	bool is_gated;               /* set by pqueue_gated */
+	bool has_jitter;             /* set by pqueue_jittered */
 	const struct retry_policy *policy;   /* set by pqueue_governed, and complete; NULL: the rules of 0.7 apply */
 };
 
@@ -270,6 +272,9 @@ struct lease;
 void collection_figures(const void *self, struct state_figures *out);   /* state_ops.figures */
 bool hold_find(const struct collection *self, struct bytes key, struct lease *out);   /* false also for shared leases */
 bool hold_unpack(struct bytes packed, struct lease *out);                   /* the same for a value in `holds` */
+/* The same value for a backup, in which shared runs are forgotten. It borrows from `packed` or *storage. */
+struct bytes hold_for_backup(struct bytes packed, struct buffer *storage);
+bool hold_has_shared_runs(struct bytes packed);
 void hold_set(struct collection *self, struct bytes key, const struct lease *hold);
 void hold_remove(struct collection *self, struct bytes key);
 void hold_forget(struct collection *self, struct bytes key);                /* its time to live as well */

@@ -83,7 +83,7 @@ static struct entry_state state_of(const struct collection *self, struct bytes k
 	state.phase = state.left > 0 ? ENTRY_DELAYED : ENTRY_PLAIN;
 	if (!hold_find(self, key, &lease) || lease.form == LEASE_REVOKED)
 		return state;   /* a revoked claim belongs to the job that this one replaced */
-	state.attempts = lease.tries;
+	state.attempts = lease.tries - lease.shared;
 	if (lease.state == LEASE_BACKOFF)
 		return (struct entry_state){ENTRY_DELAYED, lease.tries, lease.span};
 	if (lease.state != LEASE_QUEUED)

@@ -3,17 +3,20 @@
  *
  *      holds    key  ->  state, tries, tries_max, span, renewals, holder, host
  *
+ * With shared runs, the host is padded to LEASE_HOST_MAX, and its size and their number follow. Version 0.8 refuses that size.
  * A claim has an enum hold_tag in place of the state. Only a revoked claim may outlive its entry. For shared leases, see
  * lease_shared.c.
  */
 #include "stores/collections/lease.h"
 
 #include "core/base/check.h"
+#include "core/work/attempt_rule.h"
 #include "stores/collections/collection_internal.h"
 
 #include <string.h>
 
 #define PACKED_MIN (1 + 3 * 4 + 8 + ID_SIZE)
+#define PACKED_WITH_SHARED (PACKED_MIN + LEASE_HOST_MAX + 2)
 /* A packed failure has this bit, which no count of renewals reaches, then the status + 1, and then the time. */
 #define FAILURE_MARK (UINT64_C(1) << 63)
 #define FAILURE_WALL_BITS 48
@@ -170,15 +173,36 @@ static void pack(const struct lease *lease, struct buffer *out)
 	bytes_put_be64(buffer_extend(out, 8), lease->renewals);
 	buffer_append(out, bytes_of(lease->holder.byte, ID_SIZE));
 	buffer_append(out, lease->host);
+	if (lease->shared == 0)
+		return;
+	size_t padding = LEASE_HOST_MAX - lease->host.size;
+	uint8_t *tail = memset(buffer_extend(out, padding + 2), 0, padding);
+
+	tail[padding] = (uint8_t)lease->host.size;
+	tail[padding + 1] = lease->shared;
+}
+
+bool hold_has_shared_runs(struct bytes packed)
+{
+	return packed.size == PACKED_WITH_SHARED && packed.data[0] <= HOLD_TAG_REVOKED;
 }
 
 bool hold_unpack(struct bytes packed, struct lease *out)
 {
+	uint8_t shared = 0;
+
+	if (hold_has_shared_runs(packed)) {
+		shared = packed.data[PACKED_WITH_SHARED - 1];
+		packed.size = PACKED_MIN + (size_t)packed.data[PACKED_WITH_SHARED - 2];
+		if (shared == 0 || shared > SHARED_RUNS_MAX)
+			return false;
+	}
 	if (packed.size < PACKED_MIN || packed.size > PACKED_MIN + LEASE_HOST_MAX || packed.data[0] > HOLD_TAG_REVOKED)
 		return false;
 	*out = (struct lease){.state = packed.data[0] <= LEASE_QUEUED ? (enum lease_state)packed.data[0] : LEASE_ACTIVE,
 		.tries = bytes_get_be32(packed.data + 1),
 		.tries_max = bytes_get_be32(packed.data + 5),
+		.shared = shared,
 		.span = bytes_get_be32(packed.data + 9),
 		.renewals = bytes_get_be64(packed.data + 13),
 		.host = bytes_of(packed.data + PACKED_MIN, packed.size - PACKED_MIN)};
@@ -186,6 +210,19 @@ bool hold_unpack(struct bytes packed, struct lease *out)
 		out->form = packed.data[0] == HOLD_TAG_CLAIMED ? LEASE_CLAIMED : LEASE_REVOKED;
 	memcpy(out->holder.byte, packed.data + 21, ID_SIZE);
 	return true;
+}
+
+struct bytes hold_for_backup(struct bytes packed, struct buffer *storage)
+{
+	struct lease lease;
+
+	if (!hold_has_shared_runs(packed) || !hold_unpack(packed, &lease))
+		return packed;
+	lease.tries -= lease.tries >= lease.shared ? lease.shared : 0;
+	lease.tries_max -= lease.tries_max > lease.shared ? lease.shared : 0;
+	lease.shared = 0;
+	pack(&lease, storage);
+	return buffer_bytes(storage);
 }
 
 bool hold_find(const struct collection *self, struct bytes key, struct lease *out)
@@ -281,7 +318,7 @@ static bool is_valid(const struct collection *self, struct bytes key, struct byt
 		return false;
 	if (self->kind->mask & WITH_PRIORITY)
 		return has_entry || lease.form == LEASE_REVOKED;
-	return has_entry && lease.state == LEASE_ACTIVE && lease.form == LEASE_SINGLE;
+	return has_entry && lease.state == LEASE_ACTIVE && lease.form == LEASE_SINGLE && lease.shared == 0;
 }
 
 enum error hold_restore(struct collection *self, struct bytes key, struct bytes packed)

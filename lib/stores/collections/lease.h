@@ -50,6 +50,7 @@ struct lease {
 	uint32_t span;        /* msec until it expires without a renewal */
 	uint32_t tries;       /* attempts of a job that have started */
 	uint32_t tries_max;   /* 0: no limit */
+	uint8_t shared; /* the shared runs of work/attempt_rule.h; `tries` and `tries_max` include them */
 	struct bytes host;    /* borrowed */
 	enum lease_form form;
 };

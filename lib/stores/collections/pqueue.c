@@ -519,9 +519,10 @@ command_function *pqueue_job_command(uint64_t op)
 	static command_function *const job_commands[] = {pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails,
 		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses, pqueue_renews_for, control_governs,
 		pqueue_fails_with, pqueue_retries_now, control_pauses, control_resumes, pqueue_claims_more, pqueue_settles};
+	static command_function *const later_commands[] = {pqueue_exchanges, control_jitters, pqueue_amends, pqueue_ends_leases};
 
-	if (op == JOB_EXCHANGE)
-		return pqueue_exchanges;
+	if (op >= JOB_EXCHANGE && op <= JOB_END_LEASES)
+		return later_commands[op - JOB_EXCHANGE];
 	return op >= JOB_STAMP && op <= JOB_SETTLE ? job_commands[op - JOB_STAMP] : NULL;
 }
 
@@ -665,6 +666,7 @@ static query_function *const pqueue_queries[PQUEUE_QUERIES] = {
 	[PQUEUE_PAUSE] = control_query_pause,
 	[PQUEUE_COUNT] = control_query_count,
 	[PQUEUE_DELAYED] = pqueue_query_delayed,
+	[PQUEUE_IDLE] = control_query_idle,
 };
 
 void pqueue_check(const struct collection *self)

@@ -20,13 +20,23 @@
 
 /* ---- on the wire ---- */
 
-void pqueue_governed(struct buffer *out, const struct retry_policy *fallback, struct bytes command)
+static void put_governed(struct buffer *out, enum job_op op, const struct retry_policy *fallback, struct bytes command)
 {
-	command_head(out, JOB_GOVERNED, 4);
+	command_head(out, op, 4);
 	cbor_put_uint(out, fallback->attempts);
 	cbor_put_uint(out, (uint64_t)fallback->backoff.first);
 	cbor_put_uint(out, (uint64_t)fallback->backoff.last);
 	cbor_put_bytes(out, command);
+}
+
+void pqueue_governed(struct buffer *out, const struct retry_policy *fallback, struct bytes command)
+{
+	put_governed(out, JOB_GOVERNED, fallback, command);
+}
+
+void pqueue_jittered(struct buffer *out, const struct retry_policy *fallback, struct bytes command)
+{
+	put_governed(out, JOB_JITTERED, fallback, command);
 }
 
 bool pqueue_terms_read(const struct result *result, struct pqueue_terms *out)
@@ -72,6 +82,11 @@ struct work_failure control_read_failure(struct cbor *in)
 void pqueue_retry_now(struct buffer *out, struct bytes keys)
 {
 	command_with_bytes(out, JOB_RETRY_NOW, keys);
+}
+
+void pqueue_end_leases(struct buffer *out, struct bytes keys)
+{
+	command_with_bytes(out, JOB_END_LEASES, keys);
 }
 
 void pqueue_claim_more(struct buffer *out, const struct pqueue_more *more)
@@ -130,7 +145,7 @@ bool control_next_lease(struct bytes *rest, struct bytes *key, struct id *holder
 void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct bytes leases,
 	const struct work_failure *failure)
 {
-	command_head(out, JOB_SETTLE, 6);
+	command_head(out, settlement > PQUEUE_RELEASES ? JOB_AMEND : JOB_SETTLE, 6);
 	cbor_put_uint(out, settlement);
 	cbor_put_bytes(out, leases);
 	put_failure(out, failure, leases.size);
@@ -199,6 +214,20 @@ void pqueue_list_delayed(struct buffer *out, const struct bytes *after)
 	command_optional(out, after != NULL, after != NULL ? *after : bytes_of(NULL, 0));
 }
 
+void pqueue_get_idle_reason(struct buffer *out)
+{
+	command_head(out, PQUEUE_IDLE, 0);
+}
+
+enum idle_reason pqueue_idle_reason_read(struct bytes answer)
+{
+	struct result result;
+
+	if (result_decode(answer, &result) != OK || result.values != 1 || result.value[0].size != 1)
+		return IDLE_UNKNOWN;
+	return result.value[0].data[0] <= IDLE_ON_HOLD ? (enum idle_reason)result.value[0].data[0] : IDLE_UNKNOWN;
+}
+
 void pqueue_count(struct buffer *out, enum pqueue_selection selection)
 {
 	command_head(out, PQUEUE_COUNT, 1);
@@ -253,7 +282,11 @@ void control_begin(struct collection *self)
 void control_governs(struct call *call)
 {
 	struct retry_policy policy = {.attempts = cbor_uint(&call->in)};
-	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes, .policy = &policy};
+	struct call inner = {.self = call->self,
+		.result = call->result,
+		.changes = call->changes,
+		.has_jitter = call->has_jitter,
+		.policy = &policy};
 
 	policy.backoff.first = (msec)cbor_uint_up_to(&call->in, RETRY_DELAY_MAX);
 	policy.backoff.last = (msec)cbor_uint_up_to(&call->in, RETRY_DELAY_MAX);
@@ -269,6 +302,12 @@ void control_governs(struct call *call)
 		control_begin(call->self);
 	else
 		cbor_fail(&call->in);
+}
+
+void control_jitters(struct call *call)
+{
+	call->has_jitter = true;
+	control_governs(call);
 }
 
 /* ---- the pause ---- */
@@ -377,6 +416,29 @@ void control_query_count(const struct collection *self, struct cbor *in, struct 
 		return;
 	type_put_u64(count_selected(self, selection), count);
 	answer_put(answer, &(struct result){.outcome = OUTCOME_DONE, .value = {bytes_of(count, sizeof count)}, .values = 1});
+}
+
+/* Without a ready job, each job that was attempted before, and has neither failed nor a worker, is in its backoff. */
+static enum idle_reason reason_without_hold(const struct collection *self)
+{
+	if (tree_count(&self->order) > 0)
+		return IDLE_WITHHELD;
+	if (self->held.of_tag[LEASE_QUEUED] + self->held.of_tag[LEASE_BACKOFF] > 0)
+		return IDLE_BACKOFF;
+	if (count_running(self) > 0)
+		return IDLE_RUNNING;
+	if (tree_count(&self->tree) > self->held.of_tag[LEASE_FAILED])
+		return IDLE_DELAYED;
+	return tree_count(&self->tree) > 0 ? IDLE_FAILED : IDLE_EMPTY;
+}
+
+void control_query_idle(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	uint8_t reason = self->mode == QUEUE_ON_HOLD ? idle_reason_on_hold(reason_without_hold(self))
+						     : reason_without_hold(self);
+
+	if (cbor_end(in) == OK)
+		answer_put(answer, &(struct result){.outcome = OUTCOME_DONE, .value = {bytes_of(&reason, 1)}, .values = 1});
 }
 
 static enum pqueue_phase phase_of(const struct collection *self, struct bytes key)

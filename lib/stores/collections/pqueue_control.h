@@ -15,6 +15,7 @@
 #define COLLECTIONS_PQUEUE_CONTROL_H
 
 #include "core/base/id.h"
+#include "core/work/idle_reason.h"
 #include "core/work/retry_policy.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/lease.h"
@@ -26,11 +27,13 @@
 
 /* Wraps a stamped claim or failure, and has its result. fallback: applies where the settings in the log are unset. */
 void pqueue_governed(struct buffer *out, const struct retry_policy *fallback, struct bytes command);
+/* The same, and a backoff gets the jitter of work/attempt_rule.h. Needs SKILL_V0_9. */
+void pqueue_jittered(struct buffer *out, const struct retry_policy *fallback, struct bytes command);
 
 /* What follows if the attempt of a claim fails. */
 struct pqueue_terms {
 	uint32_t attempts_max; /* 0: no limit */
-	uint32_t backoff; /* msec; positive */
+	uint32_t backoff; /* msec; positive, and without jitter */
 };
 
 /* Reads them from the result of lease_claim or lease_get_claimed. false: the queue lacks the commands of this file. */
@@ -43,6 +46,8 @@ void pqueue_fail_with(struct buffer *out, struct bytes key, const struct id *hol
  * keys: a sequence. count: jobs that were queued.
  */
 void pqueue_retry_now(struct buffer *out, struct bytes keys);
+/* Ends the leases on these keys without an attempt, also those of removed jobs. count: their number. Needs SKILL_V0_9. */
+void pqueue_end_leases(struct buffer *out, struct bytes keys);
 
 /* ---- several jobs in one command ---- */
 
@@ -67,11 +72,20 @@ struct pqueue_claimed {
 
 bool pqueue_claimed_next(struct bytes *rest, struct pqueue_claimed *out); /* false: at the end, or the rest is malformed */
 
-enum pqueue_settlement { PQUEUE_RENEWS, PQUEUE_ACKNOWLEDGES, PQUEUE_FAILS, PQUEUE_RELEASES };
+enum pqueue_settlement {
+	PQUEUE_RENEWS,
+	PQUEUE_ACKNOWLEDGES,
+	PQUEUE_FAILS,
+	PQUEUE_RELEASES,
+	/* These need SKILL_V0_9. */
+	PQUEUE_FAILS_IN_BATCH, /* a shared run (work/attempt_rule.h), unless it was the job's last attempt */
+	PQUEUE_POSTPONES, /* releases the job, which is delayed by failure.delay */
+	PQUEUE_EXTENDS /* renews the lease, and raises its span to failure.delay */
+};
 
 void pqueue_lease_put(struct buffer *leases, struct bytes key, const struct id *holder); /* for pqueue_settle */
 /*
- * Renews or ends up to BATCH_HELD_MAX leases; only PQUEUE_FAILS uses the failure. It ends a revoked claim too, unless it
+ * Renews or ends up to BATCH_HELD_MAX leases; the failure is for those that fail. It ends a revoked claim too, unless it
  * renews. DONE with one value, which has a byte for each lease: 1 if it held, and otherwise 0. count: those that held.
  */
 void pqueue_settle(struct buffer *out, enum pqueue_settlement settlement, struct bytes leases,
@@ -119,6 +133,10 @@ bool pqueue_status_read(const struct result *result, struct pqueue_status *out);
 void pqueue_list_errors(struct buffer *out, const struct bytes *after);
 /* The same for the delayed jobs, with an eighth item: pqueue_status.ready_at as a u64. */
 void pqueue_list_delayed(struct buffer *out, const struct bytes *after);
+
+/* A query, which version 0.8 refuses with ERROR_MALFORMED. IDLE_WITHHELD: a claim would get a job. */
+void pqueue_get_idle_reason(struct buffer *out);
+enum idle_reason pqueue_idle_reason_read(struct bytes answer); /* IDLE_UNKNOWN if it is malformed */
 
 /* The taken jobs are the running and the delayed ones. */
 enum pqueue_selection { PQUEUE_TAKEN_JOBS, PQUEUE_RUNNING_JOBS, PQUEUE_DELAYED_JOBS, PQUEUE_FAILED_JOBS };

@@ -51,6 +51,7 @@ void pqueue_applies_gated(struct call *call)
 		.result = call->result,
 		.changes = call->changes,
 		.is_gated = true,
+		.has_jitter = call->has_jitter,
 		.policy = call->policy};
 	uint64_t wall = cbor_uint_up_to(&call->in, PQUEUE_WALL_MAX), op = command_open(&inner.in, cbor_bytes(&call->in));
 
@@ -82,12 +83,13 @@ static bool is_governed(const struct collection *queue, uint64_t op)
 		((queue->group.capabilities & SKILL_V0_8) && (op == HOLD_CLAIM || op == JOB_FAIL || op == HOLD_BACK));
 }
 
-static void govern(const struct collection *queue, struct buffer *command)
+static void govern(const struct collection *queue, uint64_t op, struct buffer *command)
 {
 	const struct retry_policy own = control_own_policy(queue);
+	bool is_latest = op == JOB_AMEND || (queue->group.capabilities & SKILL_V0_9);
 	struct buffer wrapped = {0};
 
-	pqueue_governed(&wrapped, &own, buffer_bytes(command));
+	(is_latest ? pqueue_jittered : pqueue_governed)(&wrapped, &own, buffer_bytes(command));
 	buffer_fini(command);
 	*command = wrapped;
 }
@@ -114,7 +116,7 @@ enum error gated_prepare(const void *self, const struct state_proposer *proposer
 		*out = wrapped;
 	}
 	if (is_governed(queue, op))
-		govern(queue, out);
+		govern(queue, op, out);
 	return OK;
 }
 

@@ -14,7 +14,7 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 query_function pqueue_query_failures, pqueue_query_errors, pqueue_query_delayed;
 command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
 command_function pqueue_applies_gated, pqueue_dismisses, pqueue_renews_for, pqueue_fails_with, pqueue_retries_now;
-command_function pqueue_claims_more, pqueue_settles, pqueue_exchanges;
+command_function pqueue_claims_more, pqueue_settles, pqueue_exchanges, pqueue_amends, pqueue_ends_leases;
 bool pqueue_awaits_retry(const struct collection *self, struct bytes key);             /* after a failed attempt */
 bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes command);
 
@@ -29,8 +29,8 @@ bool suspect_is_excused(const struct collection *self, struct bytes key);
 uint64_t suspect_flag(const struct collection *self, struct bytes key, const struct id *holder);   /* WORKER_SUSPECT or 0 */
 
 /* pqueue_control.c */
-command_function control_governs, control_pauses, control_resumes;
-query_function control_query_status, control_query_pause, control_query_count;
+command_function control_governs, control_jitters, control_pauses, control_resumes;
+query_function control_query_status, control_query_pause, control_query_count, control_query_idle;
 void control_begin(struct collection *self);                              /* ends QUEUE_UNGOVERNED */
 struct retry_policy control_own_policy(const struct collection *self);    /* of this member; a default is unset */
 struct retry_policy control_policy(const struct collection *self, struct retry_policy fallback);   /* in force, and complete */

@@ -18,6 +18,7 @@
 #include "stores/collections/pqueue_internal.h"
 
 #include "core/base/minmax.h"
+#include "core/work/attempt_rule.h"
 #include "core/work/batch_rule.h"
 #include "stores/collections/pqueue_control.h"
 #include "stores/collections/pqueue_workers.h"
@@ -59,11 +60,22 @@ static const struct tree_entry *next_new_job(const struct collection *self, bool
 	return NULL;
 }
 
-static uint32_t next_try(const struct collection *self, struct bytes key)
+/* Each shared run raises the limit by one. */
+static void set_shared(struct lease *lease, uint8_t shared)
 {
-	struct lease before;
+	if (lease->tries_max > lease->shared)
+		lease->tries_max = (uint32_t)u64_min(attempt_limit(lease->tries_max - lease->shared, shared), UINT32_MAX);
+	lease->shared = shared;
+}
 
-	return hold_find(self, key, &before) ? before.tries + (before.tries < UINT32_MAX) : 1;
+/* Makes the lease that of the job's next run. */
+static void begin_try(const struct collection *self, struct bytes key, struct lease *lease)
+{
+	struct lease before = {.tries = 0};
+
+	(void)hold_find(self, key, &before);
+	lease->tries = before.tries + (before.tries < UINT32_MAX);
+	set_shared(lease, before.shared);
 }
 
 /* Takes a ready job out of the queue. */
@@ -96,7 +108,7 @@ static struct result offer(const struct call *call, const struct tree_entry *ent
 {
 	struct bytes key = tree_entry_key(entry);
 
-	lease->tries = next_try(call->self, key);
+	begin_try(call->self, key, lease);
 	struct result result = pqueue_found(entry, lease->tries | suspect_flag(call->self, key, &lease->holder));
 
 	result.revision = call->policy != NULL ? control_terms(call->policy, lease) : 0;
@@ -196,7 +208,7 @@ static void fill_batch(struct call *call, const struct pqueue_more *more, struct
 		struct parts parts = pqueue_parts(next_job(call->self, more->highest, false));
 		size_t size = parts.part[PART_PRIORITY].size + parts.part[PART_KEY].size + parts.part[PART_VALUE].size;
 
-		lease.tries = next_try(call->self, parts.part[PART_KEY]);
+		begin_try(call->self, parts.part[PART_KEY], &lease);
 		if (jobs->size + size + CLAIMED_EXTRA > STATE_RESULT_MAX ||
 			!joins(call->self, &batch, more->count, parts.part[PART_KEY], &lease))
 			break;
@@ -308,6 +320,12 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 	enter_if_ready(call, &parts);
 }
 
+static void delay_job(struct call *call, struct bytes key, msec delay)
+{
+	expiry_forget(call->self, key);
+	expiry_begin(call->self, key, (uint64_t)delay);
+}
+
 /* Ends an attempt by the queue's policy. A revoked claim has no attempt that could fail. */
 static void fail_job(struct call *call, struct bytes key, struct lease *lease, const struct work_failure *failure)
 {
@@ -318,8 +336,11 @@ static void fail_job(struct call *call, struct bytes key, struct lease *lease, c
 	if (decision.verdict == RETRY_GIVE_UP) {
 		lease->tries_max = lease->tries;
 	} else if (decision.delay > 0 && lease->form != LEASE_REVOKED) {
-		expiry_forget(call->self, key);
-		expiry_begin(call->self, key, (uint64_t)decision.delay);
+		bool has_jitter = call->has_jitter && failure->delay == MSEC_NEVER;
+
+		delay_job(call, key,
+			has_jitter ? attempt_jitter(decision.delay, bytes_get_be64(id_hash(key).byte), lease->tries)
+				   : decision.delay);
 	}
 	requeue(call, key, lease, 0, failure->status);
 	if (control_may_have_error(call->self, key))
@@ -392,6 +413,15 @@ void pqueue_fails_with(struct call *call)
 	fail_job(call, key, &lease, &failure);
 }
 
+/* Returns the job without an attempt. */
+static void release_job(struct call *call, struct bytes key, struct lease *lease, msec delay)
+{
+	lease->tries -= lease->tries > 0;
+	if (delay > 0 && delay != MSEC_NEVER && lease->form != LEASE_REVOKED && !is_last_attempt(lease))
+		delay_job(call, key, delay);
+	requeue(call, key, lease, 0, LEASE_NO_STATUS);
+}
+
 /* Returns whether the lease held. */
 static bool settle(struct call *call, enum pqueue_settlement settlement, struct bytes key, const struct id *holder,
 	const struct work_failure *failure)
@@ -402,16 +432,19 @@ static bool settle(struct call *call, enum pqueue_settlement settlement, struct 
 		return false;
 	bool holds = lease.form != LEASE_REVOKED;
 
-	if (settlement == PQUEUE_RENEWS) {
+	if (settlement == PQUEUE_EXTENDS && holds && failure->delay != MSEC_NEVER)
+		lease.span = (uint32_t)msec_max(lease.span, failure->delay);
+	if (settlement == PQUEUE_FAILS_IN_BATCH && !is_last_attempt(&lease) && lease.shared < SHARED_RUNS_MAX)
+		set_shared(&lease, lease.shared + 1);
+	if (settlement == PQUEUE_RENEWS || settlement == PQUEUE_EXTENDS) {
 		lease.renewals += holds;
 		hold_set(call->self, key, &lease);
 	} else if (settlement == PQUEUE_ACKNOWLEDGES && holds) {
 		finish(call, key, holder);
-	} else if (settlement == PQUEUE_FAILS) {
+	} else if (settlement == PQUEUE_FAILS || settlement == PQUEUE_FAILS_IN_BATCH) {
 		fail_job(call, key, &lease, failure);
 	} else {
-		lease.tries -= lease.tries > 0;
-		requeue(call, key, &lease, 0, LEASE_NO_STATUS);
+		release_job(call, key, &lease, settlement == PQUEUE_POSTPONES ? failure->delay : 0);
 	}
 	return holds;
 }
@@ -429,9 +462,9 @@ static struct bytes read_leases(struct cbor *in)
 	return leases;
 }
 
-void pqueue_settles(struct call *call)
+static void settle_each(struct call *call, enum pqueue_settlement last)
 {
-	enum pqueue_settlement settlement = (enum pqueue_settlement)cbor_uint_up_to(&call->in, PQUEUE_RELEASES);
+	enum pqueue_settlement settlement = (enum pqueue_settlement)cbor_uint_up_to(&call->in, last);
 	struct bytes leases = read_leases(&call->in), key;
 	const struct work_failure failure = control_read_failure(&call->in);
 	struct buffer held = {0};
@@ -449,6 +482,18 @@ void pqueue_settles(struct call *call)
 	}
 	call_found(call, count, buffer_bytes(&held));
 	buffer_fini(&held);
+}
+
+void pqueue_settles(struct call *call)
+{
+	settle_each(call, PQUEUE_RELEASES);
+}
+
+/* The jobs of a batch get no jitter, or they would not form its halves. */
+void pqueue_amends(struct call *call)
+{
+	call->has_jitter = false;
+	settle_each(call, PQUEUE_EXTENDS);
 }
 
 /* Appends the outcome of each. Returns whether all leases held. A revoked claim stays, as in `end`. */
@@ -596,6 +641,21 @@ static bool queue_waiting(struct call *call, struct bytes key)
 void pqueue_retries_now(struct call *call)
 {
 	queue_many(call, queue_waiting);
+}
+
+static bool queue_running(struct call *call, struct bytes key)
+{
+	struct lease lease;
+
+	if (!hold_find(call->self, key, &lease) || lease.state != LEASE_ACTIVE)
+		return false;
+	release_job(call, key, &lease, 0);
+	return true;
+}
+
+void pqueue_ends_leases(struct call *call)
+{
+	queue_many(call, queue_running);
 }
 
 uint64_t pqueue_running(const struct collection *self)

@@ -63,7 +63,7 @@ static bool grants_lease(uint64_t op)
 
 bool pqueue_needs_policy(uint64_t op)
 {
-	return op == JOB_FAIL_WITH || op == JOB_CLAIM_MORE || op == JOB_SETTLE || op == JOB_EXCHANGE;
+	return op == JOB_FAIL_WITH || op == JOB_CLAIM_MORE || op == JOB_SETTLE || op == JOB_EXCHANGE || op == JOB_AMEND;
 }
 
 static bool takes_stamp(uint64_t op)
@@ -79,6 +79,7 @@ void pqueue_stamps(struct call *call)
 		.result = call->result,
 		.changes = call->changes,
 		.is_gated = call->is_gated,
+		.has_jitter = call->has_jitter,
 		.policy = call->policy};
 	uint64_t before = self->serial, op;
 	struct bytes command;
@@ -89,6 +90,8 @@ void pqueue_stamps(struct call *call)
 	if (inner.wall < PQUEUE_WALL_MIN || (command.size > 0 && !takes_stamp(op)))
 		cbor_fail(&call->in);
 	if (pqueue_needs_policy(op) && call->policy == NULL)   /* a plain stamp passes the gate, and 0.7 rejects this one */
+		cbor_fail(&call->in);
+	if (op == JOB_AMEND && !call->has_jitter) /* likewise for pqueue_governed and 0.8 */
 		cbor_fail(&call->in);
 	if (cbor_end(&call->in) != OK)
 		return;

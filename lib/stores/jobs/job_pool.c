@@ -9,7 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
-#include "stores/collections/pqueue_control.h"
+#include "core/work/attempt_rule.h"
 #include "stores/collections/pqueue_workers.h"
 
 #define START_PAUSE 1000   /* msec without a claim after a command could not be started */
@@ -27,6 +27,7 @@ void job_pool_init(struct job_pool *pool, const struct job_pool_options *options
 	*pool = (struct job_pool){.options = *options};
 	ready_jobs_assume(&pool->ready);
 	pool->aborted_at = pool->batch_at = pool->check_at = pool->give_up_at = pool->idle_at = pool->unused_at = MSEC_NEVER;
+	pool->poll_at = MSEC_NEVER;
 	pool->slot = memory_new(options->slots * sizeof *pool->slot);
 }
 
@@ -89,7 +90,7 @@ msec job_pool_next_claim_at(const struct job_pool *pool)
 	bool may_have_jobs = ready_jobs_may_exist(&pool->ready);
 	size_t waiting = 0; /* bytes */
 
-	if (pool->phase != JOB_POOL_WORKING || (!may_have_jobs && pool->idle_at == MSEC_NEVER))
+	if (pool->phase != JOB_POOL_WORKING || pool->asks_reason || (!may_have_jobs && pool->idle_at == MSEC_NEVER))
 		return MSEC_NEVER;
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		if (blocks_claims(pool, &pool->slot[i]))
@@ -197,18 +198,38 @@ static enum job_request acknowledge(struct job_pool *pool, msec now, struct job_
 /* Returns when a waiting slot must ask whether the queue is paused. */
 static msec next_check_at(const struct job_pool *pool)
 {
-	for (size_t i = 0; pool->check_at != MSEC_NEVER && i < pool->options.slots; i++)
+	msec at = msec_min(pool->check_at, pool->poll_at);
+
+	for (size_t i = 0; at != MSEC_NEVER && i < pool->options.slots; i++)
 		if (pool->slot[i].form == JOB_SENT_PAUSE_CHECK)
 			return MSEC_NEVER;
-	return pool->check_at;
+	return at;
 }
 
-static void put_return(const struct job_slot *slot, struct buffer *out)
+static bool must_ask_reason(const struct job_pool *pool, const struct job_slot *slot)
+{
+	return pool->asks_reason && pool->phase == JOB_POOL_WORKING && slot == pool->slot && slot->state == JOB_FREE;
+}
+
+static void put_settlement(const struct job_slot *slot, struct buffer *out)
+{
+	struct buffer lease = {0};
+
+	pqueue_lease_put(&lease, buffer_bytes(&slot->part[PART_KEY]), &slot->holder);
+	pqueue_settle(out, slot->settlement, buffer_bytes(&lease), &slot->failure);
+	buffer_fini(&lease);
+}
+
+static void put_return(const struct job_pool *pool, struct job_slot *slot, struct buffer *out)
 {
 	struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
 
+	if (!pool->member_has_0_9 || slot->backoff == 0)
+		slot->settlement = PQUEUE_FAILS;
 	if (slot->verdict != JOB_FAILED)
 		lease_requeue(out, key, &slot->holder, 0, true);
+	else if (slot->settlement != PQUEUE_FAILS)
+		put_settlement(slot, out);
 	else if (slot->backoff > 0)
 		pqueue_fail_with(out, key, &slot->holder, &slot->failure);
 	else if (slot->failure.status >= 0)
@@ -232,6 +253,11 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 		pqueue_get_pause(out);
 		return JOB_REQUEST_QUERY;
 	}
+	if (must_ask_reason(pool, slot)) {
+		slot->form = JOB_SENT_IDLE_CHECK;
+		pqueue_get_idle_reason(out);
+		return JOB_REQUEST_QUERY;
+	}
 	switch (slot->state) {
 	case JOB_FREE:
 		return request_jobs(pool, now, slot, out);
@@ -249,7 +275,7 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 	case JOB_ACKNOWLEDGING:
 		return acknowledge(pool, now, slot, out);
 	case JOB_RETURNING:
-		put_return(slot, out);
+		put_return(pool, slot, out);
 		return JOB_REQUEST_COMMAND;
 	case JOB_CLAIMING:
 	case JOB_SWEEPING:
@@ -268,8 +294,10 @@ static void end_request(struct job_slot *slot)
 static void on_no_effect(struct job_pool *pool, msec now, struct job_slot *slot)
 {
 	pool->is_governed &= slot->form != JOB_SENT_IN_EXCHANGE;
-	if (slot->form == JOB_SENT_PAUSE_CHECK)
-		pool->check_at = now + LEASE_CLIENT_RETRY;
+	if (slot->form == JOB_SENT_PAUSE_CHECK) {
+		pool->check_at = pool->check_at != MSEC_NEVER ? now + LEASE_CLIENT_RETRY : MSEC_NEVER;
+		pool->poll_at = MSEC_NEVER;
+	}
 	end_request(slot);
 	if (slot->state == JOB_CLAIMING) {
 		job_slot_enter(slot, JOB_FREE);
@@ -382,8 +410,8 @@ static bool may_be_last_retry(const struct job_slot *slot)
 void job_pool_on_empty(struct job_pool *pool, msec now, uint64_t withheld)
 {
 	ready_jobs_on_empty(&pool->ready, withheld);
-	if (now >= pool->idle_at && !ready_jobs_may_exist(&pool->ready) && pool->phase == JOB_POOL_WORKING)
-		pool->phase = JOB_POOL_IDLED;
+	pool->asks_reason |= now >= pool->idle_at && !ready_jobs_may_exist(&pool->ready);
+	pool->reason = withheld > 0 ? IDLE_ON_HOLD : IDLE_UNKNOWN; /* all that version 0.8 reports */
 	pool->was_empty = true;
 }
 
@@ -444,10 +472,22 @@ static void on_pause_checked(struct job_pool *pool, struct job_slot *asker, bool
 {
 	end_request(asker);
 	pool->has_waited = false;
-	pool->check_at = MSEC_NEVER;
+	pool->check_at = pool->poll_at = MSEC_NEVER;
 	for (struct job_slot *slot = pool->slot; is_paused && slot < pool->slot + pool->options.slots; slot++)
 		if (slot->state == JOB_WAITING)
 			conclude(slot, JOB_UNDONE, JOB_RETURNING);
+}
+
+/* A job may have become ready since the empty claim, or another claim of its burst may have got one. */
+static void on_idle_checked(struct job_pool *pool, msec now, enum idle_reason reason)
+{
+	end_request(pool->slot);
+	pool->asks_reason = false;
+	pool->reason = reason;
+	if (reason == IDLE_WITHHELD)
+		ready_jobs_assume(&pool->ready);
+	else if (pool->phase == JOB_POOL_WORKING && now >= pool->idle_at && job_pool_is_at_rest(pool))
+		pool->phase = JOB_POOL_IDLED;
 }
 
 /* Returns false if the result is malformed. slot: any one with the ticket. */
@@ -480,6 +520,12 @@ void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer
 		if (slot->state == JOB_CLAIMING)
 			slot->version = answer->reason == OK ? answer->version : 0;
 	}
+	if (asker && asker->form == JOB_SENT_IDLE_CHECK && (answer->reason == OK || answer->reason == ERROR_MALFORMED)) {
+		on_idle_checked(pool, now, answer->reason == OK ? pqueue_idle_reason_read(answer->result) : pool->reason);
+		return;
+	}
+	if (asker && answer->reason == ERROR_OLDER_MEMBER)
+		asker->settlement = PQUEUE_FAILS;
 	if (!asker || (answer->reason == OK && on_success(pool, now, asker, answer->result)))
 		return;
 	for (struct job_slot *slot = pool->slot; slot < end; slot++)
@@ -574,6 +620,10 @@ static void note_failure(struct job_pool *pool, msec now, const struct job_slot 
 
 static void store_failure(struct job_slot *slot, const struct work_failure *failure)
 {
+	if (failure->status == WORK_POSTPONED)
+		slot->settlement = PQUEUE_POSTPONES;
+	else
+		slot->settlement = slot->is_follower || slot->next != NULL ? PQUEUE_FAILS_IN_BATCH : PQUEUE_FAILS;
 	slot->failure = slot->backoff > 0 ? *failure : WORK_FAILURE(failure->status);
 	buffer_assign(&slot->error, work_error_cut(slot->failure.error));
 	slot->failure.error = buffer_bytes(&slot->error);
@@ -589,7 +639,7 @@ void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, en
 													     : 0;
 
 	ASSERT(slot->state == JOB_RUNNING);
-	if (counts && !cause.is_rejected)   /* a worker that rejects a job is healthy */
+	if (counts && !cause.is_rejected && cause.status != WORK_POSTPONED) /* otherwise the worker is healthy */
 		note_failure(pool, now, slot);
 	else if (how == JOB_EXIT_SUCCESS)
 		breaker_succeed(&pool->breaker);
@@ -662,7 +712,7 @@ bool job_pool_on_outage(struct job_pool *pool, msec now)
 
 bool job_pool_is_at_rest(const struct job_pool *pool)
 {
-	return job_pool_count(pool, JOB_FREE, JOB_FREE) == pool->options.slots;
+	return job_pool_count(pool, JOB_FREE, JOB_FREE) == pool->options.slots && !must_ask_reason(pool, pool->slot);
 }
 
 static bool has_processes(const struct job_pool *pool)
@@ -692,6 +742,8 @@ msec job_pool_deadline(const struct job_pool *pool)
 	bool fetches = may_fetch(pool);
 
 	at = msec_min(at, job_pool_next_claim_at(pool));
+	if (must_ask_reason(pool, pool->slot) && pool->slot->ticket == 0)
+		at = msec_min(at, pool->slot->send_at);
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		const struct job_slot *slot = &pool->slot[i];
 

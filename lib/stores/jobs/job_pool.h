@@ -14,7 +14,9 @@
  * other slots are free, and keeps them free. See collections/pqueue_workers.h.
  *
  * A batch is a list of slots that run one command, and are swept together. The functions under "commands" take its first slot.
- * Each of its jobs has its own lease.
+ * Each of its jobs has its own lease. While a batch waits, the pool polls for a pause, and then returns its jobs.
+ *
+ * At the end of options.idle, an empty claim is followed by a query for its reason. The pool idles unless a job is ready then.
  *
  * With options.exchanges, and once a claim has shown that the queue has pqueue_exchange, the acknowledgements and claims that
  * are due share one request and its ticket. The pool never claims more jobs than it can start after the answer.
@@ -24,14 +26,17 @@
 
 #include "core/base/breaker.h"
 #include "core/work/batch_rule.h"
+#include "core/work/idle_reason.h"
 #include "core/work/retry_policy.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_client.h"
+#include "stores/collections/pqueue_control.h"
 #include "stores/collections/result.h"
 #include "stores/jobs/ready_jobs.h"
 
 #define JOB_POOL_PATIENCE 5000   /* msec that a stopping pool waits for answers after its last command has ended */
+#define JOB_PAUSE_POLL 1000      /* msec between two queries for a pause while a batch waits */
 #define JOB_TIMEOUT_STATUS 124   /* of an attempt that has timed out, as in timeout(1) */
 
 enum job_state {
@@ -47,7 +52,7 @@ enum job_state {
 
 enum job_verdict {
 	JOB_DONE,       /* acknowledged */
-	JOB_FAILED,     /* the attempt counts, and the job backs off */
+	JOB_FAILED,     /* the job backs off, or is postponed */
 	JOB_UNDONE,     /* the job is not at fault: it returns at once, and the attempt does not count */
 	JOB_UNCERTAIN,  /* the command succeeded; an unanswered acknowledgement ended the lease, or it has expired */
 	JOB_LOST        /* the command succeeded, but the job had been changed or removed, or its lease had expired */
@@ -66,6 +71,7 @@ struct job_slot {      /* the driver may read every field */
 	struct work_failure failure; /* to report with JOB_FAILED; its text is in `error` */
 	struct buffer error;
 	enum job_verdict verdict; /* from SWEEPING on */
+	enum pqueue_settlement settlement; /* with JOB_FAILED; PQUEUE_FAILS if the queue lacks the one that applies */
 	enum outcome outcome; /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
 	uint64_t answer_version; /* of the store at the last answer */
 	uint64_t ticket; /* of the request in flight; 0: none */
@@ -77,7 +83,12 @@ struct job_slot {      /* the driver may read every field */
 	bool is_follower; /* another slot is the first of its batch */
 	bool is_suspect; /* from WAITING on: it was running beside other jobs when a worker died */
 	bool was_repeated; /* an earlier copy of the request may have been applied */
-	enum { JOB_SENT_ALONE, JOB_SENT_IN_EXCHANGE, JOB_SENT_PAUSE_CHECK } form; /* of the request in flight */
+	enum {
+		JOB_SENT_ALONE,
+		JOB_SENT_IN_EXCHANGE,
+		JOB_SENT_PAUSE_CHECK,
+		JOB_SENT_IDLE_CHECK
+	} form; /* of the request in flight */
 };
 
 struct job_pool_options {
@@ -100,6 +111,9 @@ struct job_pool { /* the driver may read every field */
 	struct ready_jobs ready;
 	bool was_empty; /* the queue was empty, and the pause after the next change has not begun */
 	bool is_governed; /* the queue has the commands of pqueue_control.h */
+	bool member_has_0_9; /* the driver sets this: the member that gets the next request has SKILL_V0_9 */
+	bool asks_reason; /* options.idle has ended, and the first slot sends the query */
+	enum idle_reason reason; /* with JOB_POOL_IDLED */
 	msec claim_at;
 	msec idle_at; /* when options.idle ends; MSEC_NEVER: it is not running */
 	msec unused_at; /* the same, but it also runs while requests are unanswered */
@@ -109,6 +123,7 @@ struct job_pool { /* the driver may read every field */
 	size_t burst; /* of those, the ones that are still to be sent */
 	bool has_waited; /* a pause may have begun while the next batch waited, so it starts only after a query */
 	msec check_at; /* when that query is due; MSEC_NEVER: the batch is not ready for it */
+	msec poll_at; /* when that query is due although the batch is not ready; MSEC_NEVER: no batch waits */
 	msec batch_at; /* when batch.wait ends for the next batch; MSEC_NEVER: it is not running */
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
 	msec aborted_at, give_up_at;

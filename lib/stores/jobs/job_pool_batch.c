@@ -132,10 +132,13 @@ struct job_slot *job_pool_start_next(struct job_pool *pool, msec now)
 	pool->batch_at = MSEC_NEVER;
 	if (size == 0)
 		return start_single(pool, now);
-	if (count_commands(pool) < pool->options.slots / size)
-		return start_batch(pool, now);
-	pool->has_waited |= job_pool_count(pool, JOB_WAITING, JOB_WAITING) > 0;
-	return NULL;
+	bool has_runner = count_commands(pool) < pool->options.slots / size;
+	struct job_slot *first = has_runner ? start_batch(pool, now) : NULL;
+	bool waits = job_pool_count(pool, JOB_WAITING, JOB_WAITING) > 0;
+
+	pool->has_waited |= waits && !has_runner;
+	pool->poll_at = waits && pool->is_governed ? msec_min(pool->poll_at, now + JOB_PAUSE_POLL) : MSEC_NEVER;
+	return first;
 }
 
 size_t job_batch_count(const struct job_slot *first)

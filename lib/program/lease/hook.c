@@ -1,7 +1,7 @@
 /*
  * hook.c - see hook.h.
  */
-#include "program/stdio/hook.h"
+#include "program/lease/hook.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -11,14 +11,14 @@
 #include "core/base/backoff.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
-#include "program/stdio/command.h"
+#include "program/lease/lease_supervisor.h"
 #include "program/options/options.h"
 #include "io/os/stdio.h"
 
 #define VARIABLES_MAX 8
 #define PENDING_MAX (1u << 20)   /* bytes of input at which a burst accepts no more events */
 #define SETTLE_ROUNDS_MAX 10     /* CMD runs after at most this many times --settle, even if the burst continues */
-#define STOP_WITHIN 1000         /* msec that CMD gets to exit when the program exits */
+#define STOP_WITHIN 1000         /* msec from SIGTERM to SIGKILL */
 
 static const struct backoff retry_backoff = {.min = 250, .max = 30000, .growth_percent = 100};
 
@@ -34,7 +34,7 @@ struct hook {
 	struct hook_run pending;   /* for the next run */
 	msec first_at, last_at;    /* when the first and the last pending event were added */
 	struct hook_run current;   /* for the CMD that is running or will be retried */
-	struct child *child;       /* NULL: not running */
+	struct lease_supervisor command;
 	uint64_t tries;            /* retries so far for the current events */
 	msec retry_at;             /* when the next retry is due */
 	struct reader_watch *reader;
@@ -48,6 +48,11 @@ static void clear_run(struct hook_run *hook_run)
 	for (size_t i = 0; i < VARIABLES_MAX; i++)
 		memory_free(hook_run->value[i]);
 	*hook_run = (struct hook_run){.events = 0};
+}
+
+static bool is_running(const struct hook *hook)
+{
+	return hook->command.phase != LEASE_SUPERVISOR_IDLE;
 }
 
 void hook_check(msec settle)
@@ -81,10 +86,7 @@ void hook_free(struct hook *hook)
 {
 	if (!hook)
 		return;
-	if (hook->child) {
-		child_stop(hook->child, STOP_WITHIN);
-		child_free(hook->child);
-	}
+	lease_supervisor_close(&hook->command);
 	reader_watch_close(hook->reader);
 	clear_run(&hook->pending);
 	clear_run(&hook->current);
@@ -150,17 +152,19 @@ static bool on_failure(struct hook *hook, msec now, int status)
 /* Returns false, and sets *status, if the program must exit. */
 static bool reap(struct hook *hook, msec now, int *status)
 {
-	int ended;
-
-	if (!hook->child || !child_has_ended(hook->child, &ended))
+	if (!lease_supervisor_turn(&hook->command))
 		return true;
-	child_free(hook->child);
-	hook->child = NULL;
+	const int ended = hook->command.end.status;
+	const bool has_started = !hook->command.end.was_not_started;
+
+	if (!lease_supervisor_dismiss(&hook->command, ended == 0)) /* a run that succeeds may leave a daemon */
+		return true;
+	lease_supervisor_close(&hook->command);
 	if (ended != 0 && !hook->is_stopped && stdio_has_lost_reader()) {
 		*status = 128 + SIGPIPE;
 		return false;
 	}
-	if (ended != 0 && !hook->is_stopped && !on_failure(hook, now, ended)) {
+	if (ended != 0 && !hook->is_stopped && (!has_started || !on_failure(hook, now, ended))) {
 		*status = ended;
 		return false;
 	}
@@ -176,7 +180,7 @@ static msec settled_at(const struct hook *hook)
 
 msec hook_due(const struct hook *hook)
 {
-	if (hook->child || hook->is_stopped)
+	if (is_running(hook) || hook->is_stopped)
 		return MSEC_NEVER;
 	if (hook->current.events > 0)
 		return hook->retry_at;
@@ -185,7 +189,7 @@ msec hook_due(const struct hook *hook)
 
 bool hook_turn(struct hook *hook, msec now, int *status)
 {
-	bool was_running = hook->child != NULL;
+	bool was_running = is_running(hook);
 	struct bytes input;
 
 	if (!reap(hook, now, status))
@@ -194,7 +198,7 @@ bool hook_turn(struct hook *hook, msec now, int *status)
 		runtime_again(hook->options.runtime); /* if that was the last run of -c, the caller now ends normally */
 		return true;
 	}
-	if (hook->has_lost_reader && !hook->child) {
+	if (hook->has_lost_reader && !is_running(hook)) {
 		*status = 128 + SIGPIPE;
 		return false;
 	}
@@ -207,8 +211,14 @@ bool hook_turn(struct hook *hook, msec now, int *status)
 	}
 	set_variables(hook);
 	input = buffer_bytes(&hook->current.input);
-	hook->child = command_start(hook->options.runtime, hook->options.argv, &input, status);
-	return hook->child != NULL;
+	lease_supervisor_start(&hook->command, runtime_loop(hook->options.runtime),
+		&(struct guardian_options){.argv = hook->options.argv,
+			.input = &input,
+			.lease_until = MSEC_NEVER,
+			.grace = STOP_WITHIN,
+			.may_spare = true});
+	runtime_again(hook->options.runtime); /* for the supervisor's first turn */
+	return true;
 }
 
 bool hook_is_idle(const struct hook *hook)
@@ -221,9 +231,7 @@ void hook_stop(struct hook *hook, int signal_number)
 	int status;
 
 	hook->is_stopped = true;
-	if (hook->child)
-		child_signal(hook->child, signal_number);
-	while (hook->child && reap(hook, 0, &status))
-		if (hook->child)
-			runtime_wait(hook->options.runtime);
+	hook->command.signal = signal_number;
+	while (reap(hook, 0, &status) && is_running(hook))
+		runtime_wait(hook->options.runtime);
 }

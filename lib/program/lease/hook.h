@@ -5,6 +5,7 @@
  *                                                              ^   | failed
  *                                                              +---+ backoff, up to --retry times
  *
+ * CMD runs under a guardian (guardian.h), so none of its processes outlives a run that is stopped or fails.
  * No event is skipped: when the last attempt fails, the program exits.
  * When the reader of stdout exits, a running CMD finishes, and no other starts.
  */
@@ -30,7 +31,7 @@ struct hook_options {
 /* Exits the process if --settle is invalid. */
 void hook_check(msec settle);
 struct hook *hook_new(const struct hook_options *options);   /* options: copied; what they point to is borrowed */
-/* A running CMD gets SIGTERM and one second to exit. The loop must run once more. Accepts NULL. */
+/* A running CMD gets SIGTERM, and SIGKILL after a second. The loop must run once more. Accepts NULL. */
 void hook_free(struct hook *hook);
 
 /* Returns whether an event can be added now. With --settle, that is also possible while CMD runs. */

@@ -5,7 +5,7 @@
 #   make check           install what is missing, build, run the unit tests, short simulations and the main command tests
 #   make lint            install what is missing, build, run the linters
 #   make check-all       the same for every lint and test, partly with sanitizers; check-rest omits what make check runs
-#   make quick           for the edit loop: unit tests and fuzz corpora, without sanitizers or link-time optimisation
+#   make quick           for the edit loop: build and run only what T selects (default: unit tests and fuzz corpora)
 #   make install         programs, their library, man pages and completions below $(DESTDIR)$(PREFIX); also uninstall
 #   make dist            the sources as build/mosaik-VERSION.tar.gz
 #   make deb             a package for this Debian in build/deb/, with a systemd unit; deb-deps: what that needs
@@ -44,6 +44,7 @@ endif
 STRIP ?= $(shell $(CC) -print-prog-name=strip)
 PKG_CONFIG ?= pkg-config
 pkg_config = PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' $(PKG_CONFIG)
+GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 SECONDS ?= 60
 # Of the last change: the time that packages and archives show.
 SOURCE_DATE = $(or $(SOURCE_DATE_EPOCH),$(shell git log -1 --format=%ct 2>/dev/null),$(shell stat -c %Y Makefile))
@@ -80,6 +81,7 @@ deps = PKG_CONFIG='$(PKG_CONFIG)' PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' BLAKE3_SO
 .PHONY: FORCE run-tests run-check sanitized-programs sanitized-tests unit-tests
 .DEFAULT_GOAL := all
 .SECONDARY:
+MAKEFLAGS += --no-builtin-rules
 
 # Goals that only arrange work need no compiler. What they call is a second make, which sees what was just installed.
 OUTER := dist deb deps %-deps demo check lint check-all check-rest quick uninstall clean help fuzz-% sanitized-%
@@ -113,7 +115,7 @@ sanitized-programs:
 sanitized-tests:
 	+@$(SUBMAKE) $(CHECK_OPTIONS) tests
 quick: deps
-	+@$(SUBMAKE) WERROR=1 LTO=0 B=$B-quick T='$(or $(T),unit corpus -sim/)' run-tests
+	+@$(SUBMAKE) WERROR=1 LTO=0 B=$B-quick LDFLAGS='$(GOLD) $(LDFLAGS)' T='$(or $(T),unit corpus -sim/)' run-tests
 demo: deps
 	+@$(SUBMAKE) all
 	@tests/demo $B
@@ -209,7 +211,6 @@ SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-fr
 # GCC's shared UBSan library ignores log_path when ASan is loaded too. Static libraries also let tests use LD_PRELOAD.
 SANLIBS := $(if $(SAN),$(if $(IS_CLANG),,-static-libasan -static-libubsan -static-libtsan))
 # UBSan adds 250,000 relocations to a program. Fixed addresses shorten each start, and gold halves the time of each link.
-GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 SANLINK := $(if $(SANLIBS),$(if $(findstring undefined,$(SAN)),-no-pie $(GOLD)))
 override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
@@ -310,9 +311,10 @@ $(LIB): $(LIB_SRC:%.c=$B/%.o) $(BLAKE3_OBJ)
 REST := $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC))) $(BLAKE3_OBJ)
 $B/librest.a: $(REST)
 $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
+# The archives are thin: they refer to the objects, and have no copies.
 $B/%.a:
 	@mkdir -p $(@D)
-	$Qrm -f $@ && $(AR) rcs $(AR_PLUGIN) $@ $^
+	$Qrm -f $@ && $(AR) rcsT $(AR_PLUGIN) $@ $^
 
 # The archive supplies the few files of UNSHARED that the library calls. The link fails if one of them needs another library.
 $B/lib/mosaik/$(SONAME): $(CORE) $(patsubst %.c,$B/%.o,$(filter-out $(if $(CORE),$(CORE_SRC)),$(SO_SRC))) \
@@ -363,12 +365,12 @@ $(SIM): %: %.o $B/libsim.a $(LIB)
 $(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/tests/sim/sim_files.o $(LIB)
 	$(link) $(LDLIBS)
 $B/tests/sim/linearizable: $B/tests/sim/work/linear.o $B/tests/sim/work/linear_history.o
-$(TOOLS): %: %.o $(STATIC)
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(LDLIBS)
+$(TOOLS): %: %.o $B/runpath $(if $(SO),$(SO) $B/librest.a,$(STATIC))
+	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.so %.a,$^) '-Wl,-rpath,$$ORIGIN/../../lib/mosaik' $(LDLIBS)
 $B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $(LIB)
 	$(link) -fsanitize=fuzzer $(LDLIBS)
 
-run-tests: all tests
+run-tests: $(if $(and $(T),$(filter run-tests,$(INNER))),$(shell tests/run --needs --suite $(SUITE) $B $(T)),all tests)
 	@CC='$(CC)' SAN='$(SAN)' tests/run --suite $(SUITE) $B $(T)
 run-check: all tools
 	@CC='$(CC)' SAN= tests/run --suite $(SUITE) --sanitized $(CHECK_B) --build $B $(T)

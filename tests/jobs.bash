@@ -107,11 +107,9 @@ job_corpus() {
 # ours MARK: the processes that carry MOSAIK_TEST_RUN=MARK... in their environment and run a program of these builds: all
 # that a test started, however far they drifted.
 ours() {
-	local dir program first second
+	local dir first second
 	first=$(realpath -m "$first_build") second=$(realpath -m "${second_build:-$first_build}")
-	for dir in /proc/[0-9]*; do
-		program=$(readlink "$dir/exe" 2>/dev/null)
-		[[ $program == "$first"/* || $program == "$second"/* ]] || continue
+	for dir in $(find /proc/[0-9]*/exe -maxdepth 0 \( -lname "$first/*" -o -lname "$second/*" \) -printf '%h\n' 2>/dev/null); do
 		{ tr '\0' '\n' <"$dir/environ" | grep -q "^MOSAIK_TEST_RUN=$1"; } 2>/dev/null && echo "${dir#/proc/}"
 	done
 }

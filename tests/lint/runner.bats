@@ -211,6 +211,19 @@ END
 	verdict "1 passed, 0 failed"
 }
 
+@test "--needs names the goals of the selected jobs, and runs none" {
+	unit a 'touch ran'
+	unit b 'touch ran'
+	touch tests/fuzz/fuzz_a.c tests/cmd/c.bats
+	install /dev/null tests/lint/d
+	needs() { "$runner" --needs B "$@" | xargs; }
+	[ "$(needs base/a)" = B/tests/unit/core/base/a_test ]
+	[ "$(needs unit corpus -base/a)" = "B/tests/fuzz/fuzz_a B/tests/unit/core/base/b_test" ]
+	[ "$(needs bats)" = "all tools" ]
+	[ "$(needs lint)" = "all objects" ]
+	[ ! -e ran ]
+}
+
 @test "a sanitized build repeats the unit tests and the marked files" {
 	unit a 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
 	unit b 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'

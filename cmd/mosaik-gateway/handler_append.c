@@ -138,7 +138,7 @@ static void step(struct task *task)
 static void on_failure(struct task *task, struct append_task *state, enum error reason)
 {
 	if (reason == ERROR_NO_CAPACITY && task->effect == API_NOT_APPLIED) {
-		api_fail(&task->error, 503, "full", "the disks of the stream's replicas are full");
+		api_fail(&task->error, 503, "full", "the stream has reached its quota, or the disks of its replicas are full");
 		task_finish(task);
 	} else if ((reason == ERROR_NOT_LEADER || reason == ERROR_GRACEFUL) &&
 		task_now(task) < task->deadline - task->runner->timeout / 2) {

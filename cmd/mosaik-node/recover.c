@@ -33,6 +33,7 @@
 #include "io/os/directory.h"
 #include "disk/raftlog/store_recover.h"
 #include "disk/raftlog/store_survey.h"
+#include "mesh/discovery/group_name.h"
 
 #define NETWORK_WAIT 3000 /* msec */
 #define STILL_RUNS \
@@ -277,11 +278,12 @@ static void report_problems(struct host_recovery *run, const struct surviving_st
 	snprintf(path, sizeof path, "%s/%s", run->stores, id);
 	const struct participant_options about = {.kind = *kind ? kind : "store", .name = *name ? name : id, .data = path};
 	if (store->outcome == STORE_RECOVERED && id_table_get(&run->running, &store->group))
-		warn("%s '%s' " STILL_RUNS, about.kind, about.name);
+		warn("%s " STILL_RUNS, GROUP_LABEL(about.kind, about.name));
 	if (store->result.quarantined[0])
-		warn("%s '%s': using the quarantined store '%s'", about.kind, about.name, store->result.quarantined);
+		warn("%s: using the quarantined store '%s'", GROUP_LABEL(about.kind, about.name), store->result.quarantined);
 	if (store->result.is_wal_lost)
-		warn("%s '%s': the write-ahead log is missing or damaged; prefer an intact survivor", about.kind, about.name);
+		warn("%s: the write-ahead log is missing or damaged; prefer an intact survivor",
+			GROUP_LABEL(about.kind, about.name));
 	if (store->outcome == STORE_RECOVERED && store->result.found.next_offset != STATE_FIGURE_NONE)
 		warn("stream '%s': a recovery starts a new run at offset %llu", about.name,
 			(unsigned long long)store->result.found.next_offset);
@@ -292,7 +294,7 @@ static void report_problems(struct host_recovery *run, const struct surviving_st
 		bool is_damaged = store->outcome == STORE_RECOVER_DAMAGED;
 
 		report(is_damaged ? "damaged" : "empty", NULL,
-			"%s '%s' %s here; recover it on another survivor, or restore a backup", about.kind, about.name,
+			"%s %s here; recover it on another survivor, or restore a backup", GROUP_LABEL(about.kind, about.name),
 			is_damaged ? "is damaged" : "has no current history");
 		run->status = EXIT_DATA;
 	}

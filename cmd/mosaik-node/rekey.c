@@ -177,10 +177,10 @@ static bool report_if_written(const struct host_rekey *run, const struct rekey_i
 	const char *name = item->kind == REKEY_SPOOL ? strrchr(path, '/') + 1 : item->label.value[STORE_LABEL_NAME];
 
 	if (run->settings->force)
-		warn("%s '%s' has writes under the new secret, which --force sets aside", kind, name);
+		warn("%s has writes under the new secret, which --force sets aside", GROUP_LABEL(kind, name));
 	else
-		report("other-network", NULL, "%s '%s' has writes under the new secret, in '%s'; %s%s%s", kind, name, path,
-			old[0] ? "its old directory is '" : "it has no old directory", old, old[0] ? "'" : "");
+		report("other-network", NULL, "%s has writes under the new secret, in '%s'; %s%s%s", GROUP_LABEL(kind, name),
+			path, old[0] ? "its old directory is '" : "it has no old directory", old, old[0] ? "'" : "");
 	return true;
 }
 

@@ -185,6 +185,7 @@ static void put_stores(const struct screen *screen, struct listing *listing)
 /* ---- backlogs ---- */
 
 enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND, BLOCKED, BACKLOG, IN_FLIGHT };
+enum { READY = IN_FLIGHT + 1, DELAYED, ON_HOLD, BACKLOG_HOSTS };
 
 static const struct column backlog_columns[] = {
 	{"stream", COLUMN_NAME},
@@ -198,10 +199,28 @@ static const struct column backlog_columns[] = {
 	{"blocked", COLUMN_NUMBER},
 	{"backlog", COLUMN_DETAIL_NUMBER},
 	{"in_flight", COLUMN_DETAIL_NUMBER},
+	{"ready", COLUMN_DETAIL_NUMBER},
+	{"delayed", COLUMN_DETAIL_NUMBER},
+	{"on_hold", COLUMN_DETAIL_YES_NO},
+	{"hosts", COLUMN_DETAIL_TEXTS},
 	{.name = NULL},
 };
 
-static void put_backlog(struct listing *listing, const struct backlog_row *row)
+/* The label of any other row begins with its host. */
+static void put_backlog_hosts(const struct overview *overview, struct listing *listing, const struct backlog_row *row)
+{
+	const struct overview_stream *stream = id_table_get(&overview->streams, &row->stream);
+	const struct overview_store *queue = id_table_get(&overview->stores, &row->stream);
+
+	if (row->kind == BACKLOG_GROUP && stream)
+		TABLE_EACH (const struct overview_node, node, &stream->nodes)
+			put_text(listing, BACKLOG_HOSTS, node->host);
+	else if (row->kind == BACKLOG_QUEUE && queue)
+		TABLE_EACH (const struct overview_replica, replica, &queue->replicas)
+			put_text(listing, BACKLOG_HOSTS, replica->node->host);
+}
+
+static void put_backlog(const struct overview *overview, struct listing *listing, const struct backlog_row *row)
 {
 	listing_name(listing, STREAM, &row->stream, bytes_of_text(row->name));
 	if (!id_is_zero(&row->group))
@@ -210,6 +229,10 @@ static void put_backlog(struct listing *listing, const struct backlog_row *row)
 	listing_figure(listing, RECORDS, row->records);
 	listing_figure(listing, BACKLOG, row->records);
 	listing_figure(listing, IN_FLIGHT, row->in_flight);
+	listing_figure(listing, READY, backlogs_ready(row));
+	listing_figure(listing, DELAYED, row->delayed);
+	listing_yes_no(listing, ON_HOLD, row->is_on_hold);
+	put_backlog_hosts(overview, listing, row);
 	listing_figure(listing, OLDEST, backlogs_oldest_seconds(row));
 	listing_figure(listing, FAILED, row->failed);
 	listing_figure(listing, LOST, row->lost);
@@ -225,7 +248,7 @@ static void put_groups(const struct screen *screen, struct listing *listing)
 		const struct backlog_row *row = &screen->overview->backlogs.row[i];
 
 		if (row->kind == BACKLOG_GROUP && row->records != REPORT_UNKNOWN)
-			put_backlog(listing, row);
+			put_backlog(screen->overview, listing, row);
 	}
 }
 
@@ -233,7 +256,7 @@ static void put_backlogs(const struct screen *screen, struct listing *listing)
 {
 	for (size_t i = 0; i < screen->overview->backlogs.count; i++)
 		if (screen->is_json || !backlogs_is_routine(&screen->overview->backlogs.row[i]))
-			put_backlog(listing, &screen->overview->backlogs.row[i]);
+			put_backlog(screen->overview, listing, &screen->overview->backlogs.row[i]);
 }
 
 /* ---- what is absent ---- */

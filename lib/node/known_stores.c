@@ -23,6 +23,7 @@
 #define FORMAT_2_FIELDS_MIN 14
 #define PROGRESS_STORED_EVERY 30000 /* msec */
 #define FILTER_BITS 3 /* for each peer */
+#define LAST_DAEMON_SPAN 3600000 /* msec after which a gone daemon is forgotten, if others outlive it */
 #define SCAN_LARGE 100 /* nodes; a larger catalog changes all the time, and is scanned less often */
 #define SCAN_LARGE_SLOWER 10
 #define UNNAMED "store " /* is followed by the short id */
@@ -393,39 +394,76 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 		dismiss_destroyed(known, wall, pool_note_destroyed(&peer->entry->card));
 }
 
-static const struct card *find_daemon(const struct catalog *catalog, const struct id *preferred)
+/* Its present slot, or a free one, or that of the daemon that is gone longest. NULL: all others are listed. */
+static struct last_daemon *slot_for(struct last_daemons *all, const struct id *peer)
 {
-	const struct catalog_peer *listed = catalog_find(catalog, preferred);
+	struct last_daemon *best = NULL;
 
-	if (listed && known_is_permanent(&listed->entry->card))
-		return &listed->entry->card;
-	CATALOG_EACH (peer, catalog)
-		if (known_is_permanent(&peer->entry->card))
-			return &peer->entry->card;
-	return NULL;
+	for (struct last_daemon *last = all->daemon; last < all->daemon + LAST_DAEMONS_MAX; last++) {
+		if (id_equal(&last->peer, peer))
+			return last;
+		if (last->state != LAST_DAEMON_LISTED &&
+			(!best || last->state < best->state || (last->state == best->state && last->gone_at < best->gone_at)))
+			best = last;
+	}
+	return best;
+}
+
+static void remember_daemon(struct last_daemon *last, const struct card *card)
+{
+	struct pool_note note;
+
+	*last = (struct last_daemon){LAST_DAEMON_LISTED, card->peer, card->version.update,
+		.has_pool = pool_note_read(card, &note)};
+	snprintf(last->host, sizeof last->host, "%s", card->host ? card->host : "");
+}
+
+static void review_daemon(struct last_daemon *last, msec now, const struct catalog *catalog)
+{
+	const struct catalog_peer *listed = catalog_find(catalog, &last->peer);
+	struct version version;
+	bool is_goodbye = false;
+
+	if (listed && known_is_permanent(&listed->entry->card)) {
+		remember_daemon(last, &listed->entry->card);
+		return;
+	}
+	last->gone_at = last->state == LAST_DAEMON_LISTED ? now : last->gone_at;
+	(void)catalog_version(catalog, &last->peer, &version, &is_goodbye);
+	last->state = (is_goodbye || listed) && !last->has_pool ? LAST_DAEMON_NONE : LAST_DAEMON_GONE;
+}
+
+bool known_stores_has_outage(const struct known_stores *known)
+{
+	for (size_t i = 0; i < LAST_DAEMONS_MAX; i++)
+		if (known->last_daemons.daemon[i].state == LAST_DAEMON_LISTED)
+			return false;
+	return true;
 }
 
 void known_stores_observe_daemon(struct known_stores *known, msec now, const struct catalog *catalog)
 {
-	struct last_daemon *last = &known->last_daemon;
-	struct version version;
-	struct pool_note note;
-	bool is_goodbye = false;
+	struct last_daemons *all = &known->last_daemons;
+	bool had_outage = known_stores_has_outage(known);
 
-	if (last->revision == catalog->revision)
+	if (all->revision == catalog->revision)
 		return;
-	const struct card *card = find_daemon(catalog, &last->peer);
+	all->revision = catalog->revision;
+	for (struct last_daemon *last = all->daemon; last < all->daemon + LAST_DAEMONS_MAX; last++) {
+		if (last->state == LAST_DAEMON_GONE && !had_outage && now - last->gone_at >= LAST_DAEMON_SPAN)
+			last->state = LAST_DAEMON_NONE;
+		if (last->state != LAST_DAEMON_NONE)
+			review_daemon(last, now, catalog);
+	}
+	if (now < all->search_at && !known_stores_has_outage(known))
+		return;
+	all->search_at = catalog->live > SCAN_LARGE ? now + (msec)catalog->live * SCAN_LARGE_SLOWER : now;
+	CATALOG_EACH (peer, catalog) {
+		const struct card *card = &peer->entry->card;
+		struct last_daemon *slot = known_is_permanent(card) ? slot_for(all, &card->peer) : NULL;
 
-	last->revision = catalog->revision;
-	if (card) {
-		*last = (struct last_daemon){LAST_DAEMON_LISTED, catalog->revision, card->peer, card->version.update,
-			.has_pool = pool_note_read(card, &note)};
-		snprintf(last->host, sizeof last->host, "%s", card->host ? card->host : "");
-	} else if (last->state != LAST_DAEMON_NONE) {
-		last->gone_at = last->state == LAST_DAEMON_LISTED ? now : last->gone_at;
-		(void)catalog_version(catalog, &last->peer, &version, &is_goodbye);
-		last->state = (is_goodbye || catalog_find(catalog, &last->peer)) && !last->has_pool ? LAST_DAEMON_NONE
-												    : LAST_DAEMON_GONE;
+		if (slot)
+			remember_daemon(slot, card);
 	}
 }
 
@@ -448,9 +486,10 @@ bool known_stores_is_expected(const struct seen_store *store)
 void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen)
 {
 	struct seen_store *store = id_table_get(&known->stores, id);
+	struct last_daemon *last = slot_for(&known->last_daemons, id);
 
-	if (known->last_daemon.state == LAST_DAEMON_GONE && id_equal(id, &known->last_daemon.peer))
-		known->last_daemon.state = LAST_DAEMON_NONE;
+	if (last && last->state == LAST_DAEMON_GONE && id_equal(id, &last->peer))
+		last->state = LAST_DAEMON_NONE;
 	if (!store || store->version.update > seen)
 		return;
 	store->version.update = store->dismissed = seen;

@@ -58,15 +58,22 @@ struct seen_store {
 	char listed[]; /* a store: see discovery/group_name.h. A daemon: its host name or short id. A producer: its stream */
 };
 
-/* A node that keeps no table still remembers one daemon, so that the loss of all daemons can be reported. */
+#define LAST_DAEMONS_MAX 16
+
+/* A node that keeps no table still remembers some daemons, so that the loss of all daemons can be reported. */
 struct last_daemon {
 	enum { LAST_DAEMON_NONE, LAST_DAEMON_LISTED, LAST_DAEMON_GONE } state;
-	uint64_t revision; /* of the catalog at the last look */
 	struct id peer;
 	uint64_t seen; /* the `update` of its version */
 	msec gone_at; /* monotonic clock */
 	bool has_pool;
 	char host[ENTRY_HOST_MAX + 1];
+};
+
+struct last_daemons {
+	uint64_t revision; /* of the catalog at the last look */
+	msec search_at; /* for further daemons in a large catalog */
+	struct last_daemon daemon[LAST_DAEMONS_MAX];
 };
 
 /* Zero-initialised: empty. */
@@ -77,7 +84,7 @@ struct known_stores {
 	uint64_t first_unstored; /* set by the owner: the first of node_known_changes that its disk lacks; 0: it has no disk */
 	uint64_t revision; /* of the catalog at the last scan */
 	msec scan_at;
-	struct last_daemon last_daemon;
+	struct last_daemons last_daemons;
 };
 
 /* The table that the node reports (REPORT_OF_KNOWN_STORES, REPORT_OF_ABSENT). Only the node's owner fills it. */
@@ -104,6 +111,7 @@ bool known_is_permanent(const struct card *card); /* a daemon that serves someth
 /* Call it in every turn. It scans a changed catalog, at an average of at most one peer per millisecond. */
 void known_stores_observe(struct known_stores *known, msec now, const struct catalog *catalog);
 /* Call it after every change of the catalog. A daemon without a pool is forgotten when it stops cleanly. */
+bool known_stores_has_outage(const struct known_stores *known); /* the catalog lists none of its last daemons */
 void known_stores_observe_daemon(struct known_stores *known, msec now, const struct catalog *catalog);
 msec known_stores_deadline(const struct known_stores *known, const struct catalog *catalog);
 /* Returns the msec since a node last listed it. */

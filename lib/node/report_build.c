@@ -207,7 +207,7 @@ static void add_group(struct builder *builder, const struct group *group)
 	const struct group_disk *disk = group_disk(group);
 	struct state_figures figures = {STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE,
 		STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE,
-		STATE_FIGURE_NONE, false};
+		STATE_FIGURE_NONE, false, 0, 0};
 	/* Any node may ask for a report, so it has nothing that is computed from the content of a protected store. */
 	const struct admission *own = groups_own_admission(builder->node->groups, group_id(group));
 	bool is_protected = own != NULL;
@@ -231,6 +231,8 @@ static void add_group(struct builder *builder, const struct group *group)
 			.jobs_age = figures.jobs_age,
 			.jobs_retrying = figures.jobs_retrying,
 			.is_on_hold = figures.is_on_hold,
+			.jobs_delayed = figures.jobs_delayed,
+			.schedules_failed = figures.schedules_failed,
 			.jobs_finished = figures.jobs_finished != STATE_FIGURE_NONE ? figures.jobs_finished : 0,
 			.locks_held = figures.locks_held}};
 	group_status(group, &item.group.status);
@@ -372,9 +374,8 @@ static void add_known_stores(struct builder *builder)
 	}
 }
 
-static void add_last_daemon(struct builder *builder)
+static void add_last_daemon(struct builder *builder, const struct last_daemon *last)
 {
-	const struct last_daemon *last = &builder->node->known_stores.last_daemon;
 	char id[ID_SHORT_SIZE];
 
 	id_format_short(&last->peer, id);
@@ -397,8 +398,9 @@ static void add_absent(struct builder *builder)
 	const struct id_table *known = &builder->node->known_stores.stores;
 	msec wall = catalog_wall(&builder->node->catalog, builder->now);
 
-	if (known->count == 0)
-		add_last_daemon(builder);
+	for (size_t i = 0; known->count == 0 && known_stores_has_outage(&builder->node->known_stores) && i < LAST_DAEMONS_MAX;
+		i++)
+		add_last_daemon(builder, &builder->node->known_stores.last_daemons.daemon[i]);
 	for (size_t i = 0; i < known->count; i++) {
 		const struct seen_store *seen = known->slot[i].value;
 
@@ -501,6 +503,7 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 					.kept = backlog.kept,
 					.is_on_hold = backlog.is_on_hold,
 					.finished = backlog.finished,
+					.delayed = backlog.waiting,
 					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});

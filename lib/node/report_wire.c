@@ -13,7 +13,7 @@
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
 #define LAYOUT_MAX 30 /* fields that this version knows, without the kind */
-#define OMISSIONS_MAX 5
+#define OMISSIONS_MAX 6
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -70,7 +70,7 @@ static const struct report_field {
 		FIELD_AS(AS_FIGURE, group.jobs_running), FIELD_AS(AS_FIGURE, group.jobs_failed),
 		FIELD_AS(AS_FIGURE, group.locks_held), FIELD(group.has_job_history), FIELD_AS(AS_FIGURE, group.jobs_lost),
 		FIELD_AS(AS_FIGURE, group.jobs_age), FIELD_AS(AS_FIGURE, group.jobs_retrying), FIELD(group.is_on_hold),
-		FIELD(group.jobs_finished)},
+		FIELD(group.jobs_finished), FIELD(group.jobs_delayed), FIELD(group.schedules_failed)},
 	[REPORT_PRODUCER] = {FIELD(producer.stream), FIELD(producer.records), FIELD(producer.subscribers),
 		FIELD(producer.waiting)},
 	[REPORT_SUBSCRIBER] = {FIELD(subscriber.stream), FIELD(subscriber.peer), FIELD(subscriber.records),
@@ -85,7 +85,8 @@ static const struct report_field {
 		FIELD(counted[10]), FIELD(counted[11]), FIELD(counted[12]), FIELD(counted[13])},
 	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
 	[REPORT_BACKLOG] = {BACKLOG_FIELDS, FIELD(backlog.delay.kind), FIELD(backlog.delay.offset), FIELD(backlog.delay.amount),
-		FIELD(backlog.kept), FIELD(backlog.awaited), FIELD(backlog.is_on_hold), FIELD(backlog.finished)},
+		FIELD(backlog.kept), FIELD(backlog.awaited), FIELD(backlog.is_on_hold), FIELD(backlog.finished),
+		FIELD(backlog.delayed)},
 	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
@@ -128,10 +129,10 @@ static_assert(MEMORY_PARTS == 8, "the layout of REPORT_ACCOUNT lists every part"
  * An item may omit this many fields at its end, if they are all zero. Each row is in ascending order. The previous release
  * reads no other lengths, and the file of holders.h has all of these.
  */
-static const uint8_t omissions[REPORT_KINDS][OMISSIONS_MAX] = {[REPORT_GROUP] = {2, 6},
+static const uint8_t omissions[REPORT_KINDS][OMISSIONS_MAX] = {[REPORT_GROUP] = {2, 4, 8},
 	[REPORT_TROUBLE] = {3},
 	[REPORT_COUNTS] = {5},
-	[REPORT_BACKLOG] = {2, 4, 7, 10, 11},
+	[REPORT_BACKLOG] = {1, 3, 5, 8, 11, 12},
 	[REPORT_HOLDER] = {1, 3, 6},
 	[REPORT_ABSENT] = {1, 2},
 	[REPORT_GATE] = {2}};

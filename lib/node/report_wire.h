@@ -7,7 +7,7 @@
  *      GROUP       [2, group, status, members, members up, entries or null, health, disk used, disk free, jobs ready,
  *                  jobs running, jobs failed, locks held]                    see client_wire.h; a figure may be null
  *                  A queue appends: true, jobs lost, age of the oldest ready job, jobs that wait for a retry
- *                  After those, if they have content: is on hold, jobs finished
+ *                  After those, if they have content: is on hold, jobs finished; then jobs delayed, failed schedules
  *      PRODUCER    [3, stream, records, subscribers, waiting]
  *      SUBSCRIBER  [4, stream, peer, records, bytes, queued, dropped, age]   of the preceding PRODUCER
  *      CONSUMER    [5, stream]
@@ -19,7 +19,7 @@
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
  *                  Further fields, if they have content: is archive, lost, blocked, stall
  *                  A delayed group appends: kind, offset, amount             see ledger/group_delay.h; not in a HOLDER
- *                  After those, if they have content: kept, awaited consumer; then is on hold, finished
+ *                  After those, if they have content: kept, awaited consumer; then is on hold, finished; then delayed
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
@@ -194,7 +194,7 @@ struct report_group {
 	bool has_job_history; /* false: the next three are unknown */
 	uint64_t jobs_lost, jobs_age, jobs_retrying; /* see struct state_figures */
 	bool is_on_hold;
-	uint64_t jobs_finished; /* 0: none, or unknown */
+	uint64_t jobs_finished, jobs_delayed, schedules_failed; /* 0: none, or unknown */
 };
 
 struct report_producer {
@@ -247,6 +247,7 @@ struct report_backlog {
 	uint64_t kept; /* failed records that a journal keeps; a HOLDER counts those of `groups` too */
 	bool is_on_hold; /* only for a BACKLOG */
 	uint64_t finished; /* likewise; see struct group_backlog */
+	uint64_t delayed; /* likewise; records that wait for their next attempt */
 	/* The rest is only for a HOLDER, whose `group` identifies it, and whose `label` is HOST:DIRECTORY. */
 	uint64_t kind, fate; /* enum backlog_kind, enum report_fate */
 	msec age; /* since the holder has sent these figures */

@@ -120,7 +120,7 @@ start_spools() { # LIBRARY
 	background mosaik-map put m key 2 2>client.err
 	background mosaik-produce --replicated -m record s 2>>client.err
 	background mosaik-group -p "$address" lock l -- true 2>>client.err
-	for kind in "map 'm'" "stream 's'" "locks '.*'"; do
+	for kind in "map 'm'" "stream 's'" 'the lock group'; do
 		eventually reports "^fault: hub.*$kind cannot use its disk: Input/output error"
 	done
 	run -1 grep -E 'disk-full|full disk|is full' status.err hub.err

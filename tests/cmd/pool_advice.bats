@@ -64,7 +64,7 @@ lone_map() {
 	for host in h2 h3 h4; do crash $host; done
 	eventually fails_with "is down: it has no live replica on h4" mosaik map get 'eu;rates' k
 	eventually fails_with "error[no-replica]: map 'other' has no live replica, and the pool's registry cannot" mosaik map get other k
-	eventually status_has "^absent: .* first restore the quorum of pool 'all'"
+	eventually status_has "^absent: .* first restore the quorum of the pool registry"
 }
 
 @test "a served store that only a daemon outside the pool remembers is down, not missing" {

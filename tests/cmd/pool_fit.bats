@@ -46,7 +46,7 @@ directory_of() { basename "$(dirname "$(grep -lx "name $1" h1/*/label)")"; }
 	start h4 --expect 3 --memory-limit 64M
 	start h5 --expect 3 --memory-limit 1G
 	# The first edit must find the store's size, which its leader reports long before new hosts get a vote.
-	poll_until $((SECONDS + $(scaled 140))) grep -q "pool 'all': voter h5 .* was added" h5.err
+	poll_until $((SECONDS + $(scaled 140))) grep -q "the pool registry: voter h5 .* was added" h5.err
 	lacks_room() { [[ $(mosaik map edit large --replicas 5 2>&1) = *'needs 5 hosts'* ]]; }
 	eventually lacks_room
 	mosaik node drain --data h1

@@ -75,7 +75,7 @@ is_intact() {
 	stop
 	use new
 	daemon --require-expect --expect 1
-	for store in "map 'conf'" "locks 'all'"; do eventually grep "$store of another.*no empty one is bootstrapped" daemon.err; done
+	for store in "map 'conf'" 'the lock group'; do eventually grep "$store of another.*no empty one is bootstrapped" daemon.err; done
 	run ! mosaik-map put conf k new -W 3
 	run ! mosaik-group lock job -W 1 -- true
 	stop

@@ -63,7 +63,7 @@ struct appender {
 	enum appender_batching batching;
 	bool awaits_restore;
 	bool is_held; /* no batch is sent */
-	bool is_full; /* the last result was a refusal for lack of disk space */
+	bool is_full; /* the last result was a refusal by the quota, or for lack of disk space */
 	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
 	struct stream_position position; /* the latest one */
 	uint64_t run_first; /* of position.run */

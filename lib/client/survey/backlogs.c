@@ -65,6 +65,7 @@ static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 	sum->blocked += row->blocked;
 	sum->kept += row->kept;
 	sum->finished += row->finished;
+	sum->delayed += row->delayed;
 	sum->is_on_hold |= row->is_on_hold;
 	if (row->stall != STALL_NONE)
 		sum->stall = row->stall;
@@ -127,6 +128,7 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.is_archive = item->is_archive,
 		.is_on_hold = item->is_on_hold,
 		.finished = item->finished,
+		.delayed = item->delayed,
 		.oldest_age = item->oldest_age,
 		.lost = holders_remaining(&counts).lost,
 		.blocked = counts.blocked,
@@ -265,6 +267,15 @@ const char *backlogs_stream_name(const struct catalog *catalog, const struct bac
 const char *backlogs_group_name(const struct backlog_row *row)
 {
 	return id_is_zero(&row->group) ? "-" : row->label;
+}
+
+uint64_t backlogs_ready(const struct backlog_row *row)
+{
+	if (row->records == REPORT_UNKNOWN)
+		return REPORT_UNKNOWN;
+	uint64_t running = row->in_flight != REPORT_UNKNOWN ? row->in_flight : 0;
+
+	return u64_less(row->records, running + (row->kind == BACKLOG_QUEUE ? row->retrying : row->delayed));
 }
 
 uint64_t backlogs_oldest_seconds(const struct backlog_row *row)

@@ -23,6 +23,8 @@ struct backlog_row {
 	uint64_t damaged_files; /* at most `lost` */
 	msec sync_time;
 	uint64_t retrying; /* jobs of a queue; `records` includes them */
+	uint64_t delayed; /* they wait for a time. `records` includes those of a group, and of a queue only `retrying` */
+	uint64_t schedules_failed; /* of a queue */
 	enum backlog_kind kind;
 	enum backlog_stall stall;
 	struct group_delay delay;
@@ -62,6 +64,7 @@ bool backlogs_has_stream(const struct backlogs *backlogs, const struct id *strea
 const char *backlogs_stream_name(const struct catalog *catalog, const struct backlog_row *row);
 /* Returns the row's label, which is empty if it is unknown, or "-" if the producer has no group. */
 const char *backlogs_group_name(const struct backlog_row *row);
+uint64_t backlogs_ready(const struct backlog_row *row); /* of `records`: neither running nor delayed; or REPORT_UNKNOWN */
 uint64_t backlogs_oldest_seconds(const struct backlog_row *row); /* or REPORT_UNKNOWN */
 /* Whether the label of a holder belongs to another row now. */
 bool backlogs_is_superseded(const struct backlogs *backlogs, const struct backlog_row *row);

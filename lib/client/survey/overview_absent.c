@@ -135,8 +135,9 @@ static void judge(struct overview *overview, const struct id *id, const struct o
 	const struct problem_kind *kind = kind_of(overview, absent);
 	const char *event = absent->fate == FATE_LEFT ? "was stopped" : "has vanished";
 	struct group_name name = overview_absent_name(absent);
-	char who[OVERVIEW_LABEL_SIZE], operand[ENTRY_NAME_MAX + 1];
+	char who[OVERVIEW_LABEL_SIZE], operand[ENTRY_NAME_MAX + 1], store[GROUP_LABEL_SIZE];
 
+	group_name_label(name, store);
 	snprintf(operand, sizeof operand, "%.*s", (int)name.name.size, (const char *)name.name.data);
 	if (absent->kind == KNOWN_PRODUCER) /* the name would also dismiss the records of other producers */
 		id_format_short(id, operand);
@@ -150,12 +151,10 @@ static void judge(struct overview *overview, const struct id *id, const struct o
 			absent->listed, who);
 	else if (absent->cause == ABSENCE_ROLLBACK)
 		overview_add_problem(overview, &rolled_back,
-			"%.*s '%.*s' has lost writes: its only voter was rolled back to an older copy", (int)name.kind.size,
-			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data);
+			"%s has lost writes: its only voter was rolled back to an older copy", store);
 	else if (absent->fate == FATE_REPLACED)
-		overview_add_problem(overview, &replaced,
-			"%.*s '%.*s' may have lost its data: no replica has its earlier history", (int)name.kind.size,
-			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data);
+		overview_add_problem(overview, &replaced, "%s may have lost its data: no replica has its earlier history",
+			store);
 	else if (absent->kind == KNOWN_DAEMON)
 		overview_add_problem(overview, kind, "the daemon %s %s", who, event);
 	else if (absent->kind == KNOWN_PRODUCER)
@@ -163,8 +162,7 @@ static void judge(struct overview *overview, const struct id *id, const struct o
 			"the producer of stream '%s' on %s has vanished: no daemon saw it stop, so its backlog is unknown",
 			absent->listed, who);
 	else
-		overview_add_problem(overview, kind, "no node serves %.*s '%.*s': its last replica%s%s %s", (int)name.kind.size,
-			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data,
+		overview_add_problem(overview, kind, "no node serves %s: its last replica%s%s %s", store,
 			absent->host[0] ? " on " : "", absent->host, event);
 	overview->operand = NULL;
 }
@@ -172,9 +170,8 @@ static void judge(struct overview *overview, const struct id *id, const struct o
 /* Producers and consumers need no server. So their network is complete, unless one of them has seen a daemon. */
 void overview_judge_servers(struct overview *overview, struct id_table *explained)
 {
-	const struct overview_absent *last = NULL;
-	char who[OVERVIEW_LABEL_SIZE];
-	size_t producers = 0;
+	char who[OVERVIEW_LABEL_SIZE], dead[OVERVIEW_TEXT_SIZE] = "";
+	size_t producers = 0, daemons = 0;
 
 	TABLE_EACH (const struct overview_node, node, &overview->nodes) {
 		if (overview_is_server(node))
@@ -184,14 +181,15 @@ void overview_judge_servers(struct overview *overview, struct id_table *explaine
 	TABLE_EACH (const struct overview_absent, absent, &overview->absent) {
 		if (absent->kind != KNOWN_DAEMON || absent->fate != FATE_VANISHED)
 			continue;
-		last = absent;
+		snprintf(dead + strlen(dead), sizeof dead - strlen(dead), "%s%s", daemons++ > 0 ? ", " : "",
+			overview_node_label(&absent->peer, absent->host, who));
 		id_table_put(explained, &absent->peer, overview);
 	}
 	if (overview->isolation)
 		return;
-	if (last)
-		overview_add_problem(overview, &no_server, "no daemon or replica is running; the last daemon was %s",
-			overview_node_label(&last->peer, last->host, who));
+	if (daemons > 0)
+		overview_add_problem(overview, &no_server, "no daemon or replica is running; the last %s %s",
+			daemons == 1 ? "daemon was" : "daemons were", dead);
 	else if (producers == 0)
 		overview_add_problem(overview, &no_server, "no daemon, replica or producer is running");
 }

@@ -18,6 +18,7 @@
 #define ROW_DISMISS "run 'mosaik node dismiss STREAM GROUP'" /* leaves the stream's other problems */
 #define ROW_DISCARD "'mosaik node dismiss STREAM GROUP --all'"
 #define STREAM_DISMISS "'mosaik stream dismiss STREAM GROUP'"
+#define STREAM_SHOW "see why with 'mosaik stream failed STREAM GROUP'; then "
 #define STREAM_DISCARD "'mosaik stream dismiss STREAM GROUP --all'"
 
 static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " ROW_DISMISS};
@@ -31,19 +32,23 @@ static const struct problem_kind forgotten = {"lost", OVERVIEW_DEGRADED,
 static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
 	"read the producer's log and any --undelivered file, and then " ROW_DISMISS};
 static const struct problem_kind kept = {"failed", OVERVIEW_DEGRADED,
-	"run 'mosaik node retry STREAM GROUP', or delete them with " ROW_DISCARD};
+	"read the logs of its members; then run 'mosaik node retry STREAM GROUP', or delete them with " ROW_DISCARD};
 static const struct problem_kind kept_stopped = {"failed", OVERVIEW_DEGRADED,
 	"start its producer with --follow and run 'mosaik node retry STREAM', or to delete them, run " ROW_DISCARD};
 static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
-	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISCARD};
+	STREAM_SHOW "run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISCARD};
 static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
-	"run 'mosaik pqueue retry STORE --all', or give one up with 'mosaik pqueue del STORE KEY'"};
+	"see why with 'mosaik pqueue ls STORE --failed'; then run 'mosaik pqueue retry STORE --all', "
+	"or give one up with 'mosaik pqueue del STORE KEY'"};
+static const struct problem_kind failed_schedules = {"failed", OVERVIEW_DEGRADED,
+	"see why with 'mosaik pqueue ls STORE --delayed -j'; a run that succeeds ends this, and so does "
+	"'mosaik pqueue del STORE KEY'"};
 static const struct problem_kind blocked = {"blocked", OVERVIEW_DEGRADED,
-	"run 'mosaik node retry STREAM GROUP', or drop those records with " ROW_DISCARD};
+	"read the logs of its members; then run 'mosaik node retry STREAM GROUP', or drop those records with " ROW_DISCARD};
 static const struct problem_kind blocked_stopped = {"blocked", OVERVIEW_DEGRADED,
 	"start its producer and run 'mosaik node retry STREAM', or to drop those records, run " ROW_DISCARD};
 static const struct problem_kind blocked_replicated = {"blocked", OVERVIEW_DEGRADED,
-	"run 'mosaik stream retry STREAM GROUP', or give up those records with " STREAM_DISCARD};
+	STREAM_SHOW "run 'mosaik stream retry STREAM GROUP', or give up those records with " STREAM_DISCARD};
 static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
 static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
@@ -85,8 +90,9 @@ static const struct {
 		"reaches no leader"},
 	[STALL_REPLACED] = {{"stalled", OVERVIEW_DEGRADED, "restore the backup, or run 'mosaik stream release STREAM'"},
 		"holds back, because the stream was replaced"},
-	[STALL_STREAM_FULL] = {{"stalled", OVERVIEW_DEGRADED, "free some space on the stream's voters"},
-		"waits, because the disks of the stream are full"},
+	[STALL_STREAM_FULL] = {{"stalled", OVERVIEW_DEGRADED,
+				       "if 'mosaik stream info STREAM' shows a quota, raise it; else free space on its voters"},
+		"waits, because the stream's quota is reached, or its disks are full"},
 	[STALL_SPOOL_FULL] = {{"disk-full", OVERVIEW_DEGRADED, "free some space on that host"},
 		"has a full disk, so its input waits"},
 	[STALL_DISK] = {{"disk-stalled", OVERVIEW_DEGRADED, "check the disk of that host"},
@@ -125,6 +131,7 @@ static struct backlog_row *add_unknown(struct overview *overview, enum backlog_k
 			.bytes = REPORT_UNKNOWN,
 			.in_flight = REPORT_UNKNOWN,
 			.failed = REPORT_UNKNOWN,
+			.delayed = REPORT_UNKNOWN,
 			.blocked = kind == BACKLOG_GROUP ? REPORT_UNKNOWN : 0,
 			.oldest_age = -1,
 			.lost = REPORT_UNKNOWN});
@@ -152,10 +159,13 @@ static void add_queue(struct overview *overview, const struct overview_store *st
 	row->records = store->source->report.jobs_ready + row->in_flight;
 	row->failed = store->source->report.jobs_failed;
 	row->is_on_hold = store->source->report.is_on_hold;
+	row->schedules_failed = store->source->report.schedules_failed;
+	row->delayed = store->source->report.jobs_delayed;
 	if (store->source->report.has_job_history) {
 		row->lost = store->source->report.jobs_lost;
 		row->retrying = store->source->report.jobs_retrying;
 		row->records += row->retrying;
+		row->delayed = u64_max(row->delayed, row->retrying); /* version 0.8 reports only those */
 	}
 	for (size_t i = 0; i < store->replicas.count; i++) { /* a new replica knows no earlier age */
 		const struct report_group *report = &((const struct overview_replica *)store->replicas.slot[i].value)->report;
@@ -257,6 +267,9 @@ static void judge_losses(struct overview *overview, const struct backlog_row *ro
 						: &failed,
 			"%s has %" PRIu64 " failed %s%s", subject, row->failed, is_queue ? "job" : "record",
 			plural(row->failed));
+	if (row->schedules_failed > 0)
+		overview_add_problem(overview, &failed_schedules, "%s has %" PRIu64 " repeating job%s whose last run failed",
+			subject, row->schedules_failed, plural(row->schedules_failed));
 }
 
 static void note_stop(struct overview *overview, const struct backlog_row *row, const char *subject, const char *waiting)

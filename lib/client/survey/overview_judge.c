@@ -87,7 +87,10 @@ static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRAD
 	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " UPGRADE("Upgrade")};
 static const struct problem_kind obsolete = {"older-member", OVERVIEW_DEGRADED,
 	"upgrade it through 0.8, or stop all nodes once; " UPGRADE("Upgrade")};
-static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
+static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED,
+	"if it is restarting, try again; otherwise check that host, and the path to it"};
+static const struct problem_kind silent_process = {"silent", OVERVIEW_DEGRADED,
+	"another node of that host answers, so this one may be restarting; if that lasts, read its log"};
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind duplicate = {"fault", OVERVIEW_DEGRADED,
 	"choose the copy that stays; " RECOVERY("Resolve a duplicate identity")};
@@ -153,13 +156,9 @@ static const char *store_label(const struct overview_store *store, char out[LABE
 	char id[ID_SHORT_SIZE];
 
 	id_format_short(&store->id, id);
-	if (overview_is_lock_group(store))
-		return "the lock group";
 	if (store->listed)
-		snprintf(out, LABEL_SIZE, "%.*s '%.*s'", (int)name.kind.size, (const char *)name.kind.data, (int)name.name.size,
-			(const char *)name.name.data);
-	else
-		snprintf(out, LABEL_SIZE, "store #%s", id);
+		return group_name_label(name, out);
+	snprintf(out, LABEL_SIZE, "store #%s", id);
 	return out;
 }
 
@@ -719,7 +718,8 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 		overview_add_problem(judgement->overview, &obsolete, "%s runs 0.7 or earlier, and is refused", who);
 	else if (node->answer == SURVEY_SILENT && node->fate != FATE_LEFT &&
 		(overview_is_server(node) || (node->skills & SKILL_DURABLE) != 0) && !impaired)
-		overview_add_problem(judgement->overview, &silent, "%s does not answer", who);
+		overview_add_problem(judgement->overview,
+			is_host_up(judgement->overview, node->host) ? &silent_process : &silent, "%s does not answer", who);
 	if (node->answer == SURVEY_TRUNCATED)
 		overview_add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
 	for (size_t i = 0; i < node->faults; i++)

@@ -103,7 +103,7 @@ static void advise_replacement(const struct overview *overview, const struct poo
 	const char *kind = record->spec.kind, *name = record->spec.name;
 
 	append(out, record->phase == POOL_FOUNDING ? "; if that does not help, " : "; if its data is lost for good, ");
-	append(out, is_registry_down(overview) ? "first restore the quorum of pool 'all', and then run " : "run ");
+	append(out, is_registry_down(overview) ? "first restore the quorum of the pool registry, and then run " : "run ");
 	for (size_t i = 0; i < record->hosts; i++) {
 		if (record->host[i].state == POOL_HOST_REMOVED || is_up(overview, &record->host[i]))
 			continue;

@@ -65,6 +65,7 @@ enum error group_prepare(const struct group *group, struct bytes *command, struc
 	proposer = (struct state_proposer){.wall = group->now + group->options.wall_ahead,
 		.capabilities = group_capabilities(group),
 		.now = group->now,
+		.pending = group->handle.size,
 		.since_rival = group->rival_served_until != 0 ? group->now - group->rival_served_until : MSEC_NEVER};
 	group_clock_update(group);
 	buffer_clear(room);

@@ -58,6 +58,13 @@ uint64_t group_settings_quota(const struct group *group)
 	return quota > 0 ? quota : UINT64_MAX;
 }
 
+uint64_t group_settings_effective_quota(const struct group *group)
+{
+	const struct store_settings *logged = &group->replica.settings.values;
+
+	return store_settings_has(logged, SETTING_QUOTA) ? logged->quota : own_quota(group);
+}
+
 void group_settings_add(struct group *group, msec now, const struct store_settings *settings)
 {
 	struct proposal proposal = {.kind = ENTRY_SETTINGS};

@@ -17,6 +17,7 @@ uint64_t group_settings_index(const struct group *group, uint64_t *changed);
 bool group_settings_has_own_quota(const struct group *group); /* it is served, and no edit has replaced its --quota */
 /* Bytes; UINT64_MAX: none. The own quota of a served replica is not included, because it is part of its ceiling. */
 uint64_t group_settings_quota(const struct group *group);
+uint64_t group_settings_effective_quota(const struct group *group); /* bytes, including that own quota; 0: none */
 
 /*
  * For the current leader of a placed store: commits those of these settings that the log lacks.

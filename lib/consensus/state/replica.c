@@ -107,9 +107,9 @@ uint64_t replica_needs(const struct replica *replica, struct bytes command)
 {
 	const struct state *state = &replica->state;
 
-	if (logged_settings_is_edit(state, command))
-		return SKILL_V0_8;
-	return state->ops->needs != NULL ? state->ops->needs(state->self, command) : 0;
+	uint64_t needs = state->ops->needs != NULL ? state->ops->needs(state->self, command) : 0;
+
+	return logged_settings_is_edit(state, command) ? needs | SKILL_V0_8 : needs;
 }
 
 /* Carries out the commands of one entry. Their results become one blob. */

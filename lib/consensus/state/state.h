@@ -33,6 +33,7 @@ struct state_proposer {
 	msec since_rival;                /* since another history of the group may have served clients; MSEC_NEVER: none has */
 	msec now;
 	uint64_t capabilities;           /* see group_capabilities */
+	uint64_t pending;                /* bytes of the commands that it has accepted, and not yet applied */
 };
 
 struct state;
@@ -58,6 +59,8 @@ struct state_figures {
 	uint64_t jobs_retrying;          /* in their backoff after a failed attempt */
 	uint64_t jobs_finished;          /* acknowledged or taken; it never falls within a history */
 	bool is_on_hold;                 /* the queue is paused */
+	uint64_t jobs_delayed;           /* they wait for a time; includes jobs_retrying */
+	uint64_t schedules_failed;       /* repeating jobs whose last run has failed */
 };
 
 enum growth_method {

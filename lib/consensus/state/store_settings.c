@@ -23,7 +23,7 @@ const struct setting_row setting_rows[SETTINGS] = {
 		AT(replicas), .least = 1, .most = SETTING_REPLICAS_MAX, .value = "N", .help = "place 1, 3 or 5 replicas"},
 	[SETTING_ON] = {"on", ALL_KINDS, SETTING_AS_TAG, SETTING_IS_EDITABLE | SETTING_IS_PLACED | SETTING_TAKES_NONE, AT(tag),
 		.most = SETTING_TAG_MAX, .value = "TAG", .help = "use only hosts with this tag"},
-	[SETTING_QUOTA] = {"quota", COLLECTIONS, SETTING_AS_SIZE, SETTING_IS_EDITABLE | SETTING_TAKES_NONE, AT(quota),
+	[SETTING_QUOTA] = {"quota", ALL_KINDS, SETTING_AS_SIZE, SETTING_IS_EDITABLE | SETTING_TAKES_NONE, AT(quota),
 		.least = SETTING_QUOTA_MIN, .most = UINT64_MAX, .value = "SIZE",
 		.help = "refuse writes that grow a store beyond SIZE"},
 	[SETTING_CAPACITY] = {"capacity", "pqueue", SETTING_AS_COUNT,
@@ -169,7 +169,8 @@ struct store_settings store_settings_defaults(const char *kind)
 		.attempts = retry->attempts,
 		.backoff = retry->backoff};
 
-	return store_settings_select(&all, all.named);
+	/* Version 0.8 rejects the settings of a stream if they name a quota, even one of 0. */
+	return store_settings_select(&all, strcmp(kind, "stream") == 0 ? all.named & ~SETTING_BIT(SETTING_QUOTA) : all.named);
 }
 
 bool store_settings_has(const struct store_settings *settings, enum setting setting)

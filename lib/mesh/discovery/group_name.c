@@ -3,6 +3,7 @@
  */
 #include "mesh/discovery/group_name.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct group_name group_name_read(const char *listed)
@@ -24,6 +25,18 @@ bool group_name_is_internal(const char *listed)
 	struct bytes kind = group_name_read(listed).kind;
 
 	return bytes_equal(kind, bytes_of_text("locks")) || bytes_equal(kind, bytes_of_text(REGISTRY_KIND));
+}
+
+const char *group_name_label(struct group_name name, char out[GROUP_LABEL_SIZE])
+{
+	if (bytes_equal(name.kind, bytes_of_text("locks")))
+		snprintf(out, GROUP_LABEL_SIZE, "the lock group");
+	else if (bytes_equal(name.kind, bytes_of_text(REGISTRY_KIND)))
+		snprintf(out, GROUP_LABEL_SIZE, "the pool registry");
+	else
+		snprintf(out, GROUP_LABEL_SIZE, "%.*s '%.*s'", (int)name.kind.size, (const char *)name.kind.data,
+			(int)name.name.size, (const char *)name.name.data);
+	return out;
 }
 
 struct id group_name_key(const char *listed)

@@ -17,6 +17,7 @@
 #include "mesh/discovery/pool_note.h"
 #include "program/session/refusal.h"
 #include "node/known_stores.h"
+#include "mesh/discovery/group_name.h"
 
 #define UNLISTED_WARNING 6000 /* msec until a wait for a group gets a warning */
 #define LEADER_WARNING 15000 /* the same for its leader; longer than a bootstrap */
@@ -51,14 +52,13 @@ static void report_ambiguous(const struct remote_failure *failure)
 			"Delete a placed one with %s, or stop the replicas of a served one",
 			wanted->name, network, id[0], id[1], ADVICE("mosaik stream destroy %s --id ID", wanted->name));
 	else if (size == strcspn(other->types, " ") && memcmp(one->types, other->types, size) == 0)
-		report("ambiguous", NULL,
-			"%s '%s' on network '%s' is ambiguous: it matches %s%s%s and %s%s%s; choose one with --id",
-			wanted->kind, wanted->name, network, id[0], *one->types ? " of types " : "", one->types, id[1],
-			*other->types ? " of types " : "", other->types);
+		report("ambiguous", NULL, "%s on network '%s' is ambiguous: it matches %s%s%s and %s%s%s; choose one with --id",
+			GROUP_LABEL(wanted->kind, wanted->name), network, id[0], *one->types ? " of types " : "", one->types,
+			id[1], *other->types ? " of types " : "", other->types);
 	else
 		report("types", NULL,
-			"%s '%s' on network '%s' is ambiguous: it exists with types %s and with types %s; choose one with -T",
-			wanted->kind, wanted->name, network, one->types, other->types);
+			"%s on network '%s' is ambiguous: it exists with types %s and with types %s; choose one with -T",
+			GROUP_LABEL(wanted->kind, wanted->name), network, one->types, other->types);
 }
 
 /* There is a group of this name, but not the wanted one. */
@@ -69,8 +69,8 @@ static void report_other(const struct remote_failure *failure)
 	const char *network = remote->catalog.common.network_text;
 
 	if (wanted->types && !group_name_types_match(remote->client.found.other_types, wanted->types))
-		report("types", NULL, "%s '%s' on network '%s' has types %s, not %s", wanted->kind, wanted->name, network,
-			remote->client.found.other_types, wanted->types);
+		report("types", NULL, "%s on network '%s' has types %s, not %s", GROUP_LABEL(wanted->kind, wanted->name),
+			network, remote->client.found.other_types, wanted->types);
 	else
 		report("id", NULL, "no %s '%s' on network '%s' has an id that begins with '%s'", wanted->kind, wanted->name,
 			network, wanted->id);
@@ -80,8 +80,8 @@ static void report_superseded(const struct remote_failure *failure)
 {
 	const struct remote *remote = failure->remote;
 
-	report("destroyed", NULL, "%s '%s' was destroyed, and created again as '%s' instead of '%s'; restart this command",
-		remote->wanted.kind, remote->wanted.name, remote->client.found.other_types, remote->client.types);
+	report("destroyed", NULL, "%s was destroyed, and created again as '%s' instead of '%s'; restart this command",
+		GROUP_LABEL(remote->wanted.kind, remote->wanted.name), remote->client.found.other_types, remote->client.types);
 }
 
 /* If a node fails to serve the group, prints its fault instead of the advice to start a node. */
@@ -229,7 +229,7 @@ static bool report_absence(struct remote *remote, const char *near)
 	enum pool_existence existence = find_existence(remote, &request, &answer);
 
 	if (existence == EXISTENCE_NONE && (*near || !may_be_placed(&remote->wanted)))
-		report("no-store", hints, "%s '%s' does not exist%s", remote->wanted.kind, remote->wanted.name,
+		report("no-store", hints, "%s does not exist%s", GROUP_LABEL(remote->wanted.kind, remote->wanted.name),
 			*near ? near : creation_advice(remote, text));
 	else
 		report(existence == EXISTENCE_NONE ? "no-store" : "no-replica", hints, "%s",
@@ -249,8 +249,8 @@ static void report_unlisted(struct remote *remote)
 		catalog_client_catalog(&remote->catalog)->live);
 	(void)remote_unlisted(remote, near);
 	if (!report_absence(remote, near))
-		report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'%s",
-			plain ? "member" : "replica", wanted->kind, wanted->name, common->network_text,
+		report(plain ? "no-group" : "no-replica", hints, "no live %s of %s on network '%s'%s",
+			plain ? "member" : "replica", GROUP_LABEL(wanted->kind, wanted->name), common->network_text,
 			*near ? near : creation_advice(remote, advice));
 }
 
@@ -265,8 +265,8 @@ static void report_not_found(const struct remote_failure *failure)
 	if (!wanted->missing && report_faults(remote))
 		return;
 	if (isolation_examine(&remote->catalog, isolation))
-		report("no-answer", NULL, "%s '%s' was not found on network '%s': %s", wanted->kind, wanted->name, network,
-			isolation);
+		report("no-answer", NULL, "%s was not found on network '%s': %s", GROUP_LABEL(wanted->kind, wanted->name),
+			network, isolation);
 	else if (wanted->missing)
 		report("missing", NULL, "network '%s': %s", network, missing_text(remote));
 	else
@@ -279,13 +279,13 @@ static void report_redirected(const struct remote_failure *failure)
 
 	if (wanted->history)
 		report("no-history", NULL,
-			"no member of %s '%s' that runs this version is in history %s; status lists the histories",
-			wanted->kind, wanted->name, wanted->history);
+			"no member of %s that runs this version is in history %s; status lists the histories",
+			GROUP_LABEL(wanted->kind, wanted->name), wanted->history);
 	else
 		report("conflict", NULL,
-			"%s '%s' has conflicting histories, and no member of the one that serves clients answered; "
+			"%s has conflicting histories, and no member of the one that serves clients answered; "
 			"status lists them",
-			wanted->kind, wanted->name);
+			GROUP_LABEL(wanted->kind, wanted->name));
 }
 
 static void report_older_member(const struct remote_failure *failure)
@@ -296,17 +296,17 @@ static void report_older_member(const struct remote_failure *failure)
 
 	if (count == 0 && upgrade_is_pending(remote_catalog(remote))) {
 		report("older-member", (const char *const[]){"a downgrade is no longer possible after end-upgrade", NULL},
-			"%s '%s' does not accept this command yet; nothing was changed; if 'mosaik status' shows a voter that "
+			"%s does not accept this command yet; nothing was changed; if 'mosaik status' shows a voter that "
 			"is down, start it, and otherwise end the upgrade with 'mosaik node end-upgrade'",
-			remote->wanted.kind, remote->wanted.name);
+			GROUP_LABEL(remote->wanted.kind, remote->wanted.name));
 		return;
 	}
 	report("older-member",
 		(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
 			"if the previous upgrade was never ended, first run 'mosaik node end-upgrade' of the older version",
 			"a voter that is down counts as older until the other members have seen its version", NULL},
-		"a member of %s '%s' runs an older version, which does not support this command; nothing was changed; %s%s",
-		remote->wanted.kind, remote->wanted.name,
+		"a member of %s runs an older version, which does not support this command; nothing was changed; %s%s",
+		GROUP_LABEL(remote->wanted.kind, remote->wanted.name),
 		count > 0 ? "upgrade " : "look for a voter that is down with 'mosaik status'", older);
 }
 
@@ -318,19 +318,19 @@ static void report_unreached(const struct remote_failure *failure)
 
 	if (failure->outcome.cause == CAUSE_TURNED_AWAY)
 		report("no-answer", (const char *const[]){"name the other members with -p, and run mosaik status", NULL},
-			"a member of %s '%s' cannot reach its leader or write to its disk, and no other member answered", kind,
-			name);
+			"a member of %s cannot reach its leader or write to its disk, and no other member answered",
+			GROUP_LABEL(kind, name));
 	else
-		report("no-answer", NULL, "no member of %s '%s' answered: the contacted member %s%s%s", kind, name,
+		report("no-answer", NULL, "no member of %s answered: the contacted member %s%s%s", GROUP_LABEL(kind, name),
 			error_text(failure->outcome.reason), *cause ? "; " : "", cause);
 }
 
 static const char *describe_full(const struct remote *remote, char out[FULL_TEXT_SIZE])
 {
 	snprintf(out, FULL_TEXT_SIZE,
-		"%s '%s': each member that answered has reached a limit: %d watchers or %d clients of a group, "
+		"%s: each member that answered has reached a limit: %d watchers or %d clients of a group, "
 		"%d watchers or %d connections in all, or the connections that fit its memory limit",
-		remote->wanted.kind, remote->wanted.name, GROUP_WATCHERS_MAX, GROUP_CLIENTS_MAX, NODE_WATCHERS_MAX,
+		GROUP_LABEL(remote->wanted.kind, remote->wanted.name), GROUP_WATCHERS_MAX, GROUP_CLIENTS_MAX, NODE_WATCHERS_MAX,
 		CONNECTIONS_MAX);
 	return out;
 }
@@ -347,7 +347,7 @@ static void report_no_leader(const struct remote_failure *failure)
 {
 	const struct remote *remote = failure->remote;
 
-	report("no-leader", NULL, "%s '%s' has no leader now: %s%s", remote->wanted.kind, remote->wanted.name,
+	report("no-leader", NULL, "%s has no leader now: %s%s", GROUP_LABEL(remote->wanted.kind, remote->wanted.name),
 		remote->client.writes ? failure->extent : "a quorum of its voters must be up",
 		failure->outcome.has_conflict ? "; it has conflicting histories, which status lists" : "");
 }
@@ -356,17 +356,17 @@ static void report_indeterminate(const struct remote_failure *failure)
 {
 	const struct remote *remote = failure->remote;
 
-	report("indeterminate", NULL, "%s '%s': the outcome is unknown; the write may or may not have been applied%s",
-		remote->wanted.kind, remote->wanted.name, remote->client.stalled_at != 0 ? STALLED : "");
+	report("indeterminate", NULL, "%s: the outcome is unknown; the write may or may not have been applied%s",
+		GROUP_LABEL(remote->wanted.kind, remote->wanted.name), remote->client.stalled_at != 0 ? STALLED : "");
 }
 
 static void report_member_failed(const struct remote_failure *failure)
 {
 	const struct remote *remote = failure->remote;
 
-	report(error_name(failure->outcome.reason), NULL, "%s '%s': the contacted member %s%s%s", remote->wanted.kind,
-		remote->wanted.name, error_text(failure->outcome.reason), remote->client.writes ? "; " : "",
-		remote->client.writes ? failure->extent : "");
+	report(error_name(failure->outcome.reason), NULL, "%s: the contacted member %s%s%s",
+		GROUP_LABEL(remote->wanted.kind, remote->wanted.name), error_text(failure->outcome.reason),
+		remote->client.writes ? "; " : "", remote->client.writes ? failure->extent : "");
 }
 
 static void report_no_memory(const struct remote_failure *failure)
@@ -374,8 +374,8 @@ static void report_no_memory(const struct remote_failure *failure)
 	static const char *const hints[] = {"delete data, or raise the limit; 'mosaik status' names the limit and the host",
 		NULL};
 
-	report("no-capacity", hints, "%s '%s' would exceed its quota, or the memory budget or disk space of a replica; %s",
-		failure->remote->wanted.kind, failure->remote->wanted.name, failure->extent);
+	report("no-capacity", hints, "%s would exceed its quota, or the memory budget or disk space of a replica; %s",
+		GROUP_LABEL(failure->remote->wanted.kind, failure->remote->wanted.name), failure->extent);
 }
 
 static void report_wrong_key(const struct remote_failure *failure)
@@ -384,7 +384,7 @@ static void report_wrong_key(const struct remote_failure *failure)
 
 	if (!remote->has_more_keys)
 		report("wrong-key", (const char *const[]){"use -k FILE with the key that the members were started with", NULL},
-			"the members of %s '%s' use a different key", remote->wanted.kind, remote->wanted.name);
+			"the members of %s use a different key", GROUP_LABEL(remote->wanted.kind, remote->wanted.name));
 }
 
 static void report_ticket(const struct remote_failure *failure)
@@ -396,9 +396,9 @@ static void report_ticket(const struct remote_failure *failure)
 	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
 
 	if (refusal->is_of_client)
-		report("ticket-refused", hints, "%s '%s' refused this client: %s", kind, name, refusal->words);
+		report("ticket-refused", hints, "%s refused this client: %s", GROUP_LABEL(kind, name), refusal->words);
 	else
-		report("ticket-refused", NULL, "no member of %s '%s' was accepted: %s", kind, name, refusal->words);
+		report("ticket-refused", NULL, "no member of %s was accepted: %s", GROUP_LABEL(kind, name), refusal->words);
 }
 
 static void report_certificate(const struct remote_failure *failure)
@@ -438,11 +438,12 @@ static void report_timeout(const struct remote *remote)
 				? "the condition was not met within the timeout"
 				: "the member was lost, and no other answered within the timeout");
 	else if (remote->client.in_flight == 0 && has_reached_member(&remote->client))
-		report("deadline", NULL, "%s '%s' had no confirmed leader within the timeout%s", remote->wanted.kind,
-			remote->wanted.name, remote->client.writes ? "; nothing was changed" : "");
+		report("deadline", NULL, "%s had no confirmed leader within the timeout%s",
+			GROUP_LABEL(remote->wanted.kind, remote->wanted.name),
+			remote->client.writes ? "; nothing was changed" : "");
 	else if (remote->client.in_flight == 0)
-		report("deadline", NULL, "no member of %s '%s' was found within the timeout%s%s", remote->wanted.kind,
-			remote->wanted.name, *cause ? "; " : "", cause);
+		report("deadline", NULL, "no member of %s was found within the timeout%s%s",
+			GROUP_LABEL(remote->wanted.kind, remote->wanted.name), *cause ? "; " : "", cause);
 	else
 		report("deadline", NULL, "no answer within the timeout%s",
 			remote->client.writes && !remote->wanted.knows_outcome ? ": the outcome is unknown" : "");
@@ -490,7 +491,7 @@ static int report_cause(struct remote *remote, struct group_outcome outcome, con
 	if (row->report)
 		row->report(&(struct remote_failure){remote, outcome, extent});
 	else if (row->text)
-		report(row->word, NULL, "%s '%s'%s", remote->wanted.kind, remote->wanted.name, row->text);
+		report(row->word, NULL, "%s%s", GROUP_LABEL(remote->wanted.kind, remote->wanted.name), row->text);
 	return outcome.cause == CAUSE_NO_LEADER && remote->client.writes ? EXIT_TEMPORARY : row->status;
 }
 
@@ -580,8 +581,8 @@ int remote_report_cancelled(struct remote *remote)
 	if (status != EXIT_UNAVAILABLE)
 		return status;
 	if (remote->catalog.fetch.answers > 0)
-		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
-			remote->wanted.name);
+		report("no-answer", NULL, "%s: all members have stopped answering",
+			GROUP_LABEL(remote->wanted.kind, remote->wanted.name));
 	return with_effect(remote, CAUSE_NO_ANSWER, status);
 }
 
@@ -616,10 +617,10 @@ void remote_warn_of_wait(struct remote *remote)
 		wanted->waiting == WAITS_FOR_GROUP)
 		return;
 	if (remote_unlisted(remote, hint))
-		warn("still waiting for %s '%s': no node serves it%s", wanted->kind, wanted->name, hint);
+		warn("still waiting for %s: no node serves it%s", GROUP_LABEL(wanted->kind, wanted->name), hint);
 	else if (waited >= LEADER_WARNING && has_reached_member(&remote->client))
-		warn("still waiting for %s '%s': it has no leader; 'mosaik status' shows the cause", wanted->kind,
-			wanted->name);
+		warn("still waiting for %s: it has no leader; 'mosaik status' shows the cause",
+			GROUP_LABEL(wanted->kind, wanted->name));
 	else
 		return;
 	remote->outage = OUTAGE_WARNED;
@@ -650,8 +651,8 @@ void remote_report_warning(struct remote *remote, enum group_client_action warni
 	if (warning == GROUP_CLIENT_WARN_FULL)
 		warn("%s; retrying", describe_full(remote, text));
 	else if (warning == GROUP_CLIENT_WARN_KEY)
-		warn("still waiting: the members of %s '%s' that were found use a different key", remote->wanted.kind,
-			remote->wanted.name);
+		warn("still waiting: the members of %s that were found use a different key",
+			GROUP_LABEL(remote->wanted.kind, remote->wanted.name));
 	else
 		warn("still waiting: %s", isolation_check(&remote->catalog, isolation) ? isolation : missing_text(remote));
 }

@@ -7,6 +7,7 @@
 
 #include "program/host/data_label.h"
 #include "program/host/participant_data.h"
+#include "mesh/discovery/group_name.h"
 
 /* The store was intact a moment ago, so a chunk that cannot be read is an I/O error and no reason to quarantine it. */
 static void check_stream(struct async_open *async_open)
@@ -69,19 +70,19 @@ int async_open_report(const struct async_open *async_open, const struct particip
 	if (async_open->trouble != STORE_NO_TROUBLE)
 		return participant_tell_trouble(options, async_open->trouble);
 	if (found->rival.kind == STORE_OTHER_NETWORK && !async_open->other_secret[0]) /* it is empty, or in use */
-		warn("'%s' holds %s '%s' of another network, which is left untouched. In this network the store "
+		warn("'%s' holds %s of another network, which is left untouched. In this network the store "
 		     "has no data here yet",
-			options->data, options->kind, options->name);
+			options->data, GROUP_LABEL(options->kind, options->name));
 	if (found->is_wal_lost)
 		report("damaged", NULL,
-			"the write-ahead log of %s '%s' is missing or damaged. If no other member has the data, "
+			"the write-ahead log of %s is missing or damaged. If no other member has the data, "
 			"stop this node and run recover on '%s'",
-			options->kind, options->name, options->data);
+			GROUP_LABEL(options->kind, options->name), options->data);
 	if (found->lacks_recent)
-		warn("the file recent.log of %s '%s' in '%s' is missing or shortened. If it was removed after a "
+		warn("the file recent.log of %s in '%s' is missing or shortened. If it was removed after a "
 		     "crash, this member "
 		     "has lost its last writes",
-			options->kind, options->name, options->data);
+			GROUP_LABEL(options->kind, options->name), options->data);
 	return EXIT_YES;
 }
 

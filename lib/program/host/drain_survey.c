@@ -2,6 +2,7 @@
  * drain_survey.c - see drain_survey.h.
  */
 #include "program/host/drain_survey.h"
+#include "mesh/discovery/group_name.h"
 
 #include <stdio.h>
 
@@ -12,7 +13,7 @@ static void append(struct buffer *out, const char *kind, const char *name, const
 	char line[LINE_SIZE];
 
 	if (kind)
-		snprintf(line, sizeof line, "%s '%s' %s\n", kind, name, text);
+		snprintf(line, sizeof line, "%s %s\n", GROUP_LABEL(kind, name), text);
 	else
 		snprintf(line, sizeof line, "the lock group %s\n", text);
 	buffer_append(out, bytes_of_text(line));

@@ -11,6 +11,7 @@
 #include "program/options/state_directory.h"
 #include "consensus/member/group_role.h"
 #include "io/os/lock_probe.h"
+#include "mesh/discovery/group_name.h"
 
 #define CHECK_EVERY 1000 /* msec */
 #define TOPIC "other secret"
@@ -61,9 +62,9 @@ void other_secret_open(struct participant *participant, msec now, const struct a
 		return;
 	participant->other_secret = (struct other_secret){memory_copy_text(opening->other_secret), now + CHECK_EVERY,
 		opening->scope};
-	warn("'%s' holds %s '%s' of another network secret, which is not served%s. Restore that secret, move the data with "
+	warn("'%s' holds %s of another network secret, which is not served%s. Restore that secret, move the data with "
 	     "'mosaik node rekey', or delete that directory",
-		opening->other_secret, options->kind, options->name, consequence(participant));
+		opening->other_secret, GROUP_LABEL(options->kind, options->name), consequence(participant));
 	participant_faults_set_coded(participant, TOPIC, FAULT_OTHER_SECRET,
 		"has data of another network secret: restore that secret, or run 'mosaik node rekey'");
 }

@@ -33,6 +33,7 @@
 #include "io/os/async_job.h"
 #include "io/runtime/runtime_loads.h"
 #include "disk/raftlog/store_census.h"
+#include "mesh/discovery/group_name.h"
 
 static struct node *node_of(const struct participant *participant)
 {
@@ -381,9 +382,9 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 		}
 		if (fact->reason == ERROR_STALE)
 			report("conflict", NULL,
-				"the leader of %s '%s' lacks writes of this member, which was fetching a snapshot; "
+				"the leader of %s lacks writes of this member, which was fetching a snapshot; "
 				"nothing was erased, and the member must start again to read its data",
-				participant->options.kind, participant->options.name);
+				GROUP_LABEL(participant->options.kind, participant->options.name));
 		participant_halt(participant, fact->reason == ERROR_STALE ? EXIT_TEMPORARY : EXIT_IO);
 		break;
 	case GROUP_LEFT:
@@ -493,8 +494,8 @@ static bool refuse_placed_name(struct participant *participant, const struct car
 	if (participant_generation(participant) != 0 || known_origin_of(card, other).generation == 0 || !participant->group ||
 		group_role(participant->group).has_entries)
 		return false;
-	report("placed", NULL, "%s '%s' is placed by the pool, so it cannot be served; use another name, or destroy it first",
-		options->kind, options->name);
+	report("placed", NULL, "%s is placed by the pool, so it cannot be served; use another name, or destroy it first",
+		GROUP_LABEL(options->kind, options->name));
 	participant->told_others = participant->is_name_placed = true;
 	participant_halt(participant, EXIT_CONFIG);
 	return true;
@@ -565,7 +566,7 @@ static bool end_destroyed_reader(struct participant *participant)
 	if (participant_generation(participant) == 0 || options->preference != PREFER_OBSERVER || !participant->group ||
 		!pool_note_is_destroyed(node_catalog(node_of(participant)), &participant->id))
 		return false;
-	report("destroyed", NULL, "%s '%s' was destroyed", options->kind, options->name);
+	report("destroyed", NULL, "%s was destroyed", GROUP_LABEL(options->kind, options->name));
 	participant_halt(participant, EXIT_UNAVAILABLE);
 	return true;
 }

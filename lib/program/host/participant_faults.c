@@ -18,6 +18,7 @@
 #include "consensus/member/group_settings.h"
 #include "disk/raftlog/store.h"
 #include "node/store_schedule.h"
+#include "mesh/discovery/group_name.h"
 
 #define ARCHIVES_MAX 16   /* reported for one store */
 #define LIST_EVERY 500    /* msec */
@@ -47,7 +48,8 @@ void participant_faults_set_coded(const struct participant *participant, const c
 	id_format(&participant->id, group);
 	snprintf(key, sizeof key, "%s %s", group, topic);
 	if (text != NULL &&
-		snprintf(line, sizeof line, "%s '%s' %s", participant->options.kind, participant->options.name, text) < 0)
+		snprintf(line, sizeof line, "%s %s", GROUP_LABEL(participant->options.kind, participant->options.name), text) <
+			0)
 		return;
 	set_fault(participant, key, code, text != NULL ? line : NULL);
 }
@@ -106,9 +108,8 @@ static void report_failure(struct participant *participant, int error)
 
 	if (error == participant->history.archive_error)
 		return;
-	report("archive", NULL,
-		"cannot archive %s '%s' in '%s': %s; nothing was erased, and this member retries until it succeeds",
-		options->kind, options->name, options->data, strerror(error));
+	report("archive", NULL, "cannot archive %s in '%s': %s; nothing was erased, and this member retries until it succeeds",
+		GROUP_LABEL(options->kind, options->name), options->data, strerror(error));
 	snprintf(text, sizeof text, "cannot be archived: %s in '%.160s'", strerror(error), options->data);
 	set_history_fault(participant, FAULT_ARCHIVING, text);
 }
@@ -160,7 +161,7 @@ static void report_slow_archive(struct participant *participant)
 
 	snprintf(text, sizeof text, "has not been archived in %d s: check the disk of '%.160s'", HEALTH_PATIENCE / 1000,
 		participant->options.data);
-	warn("%s '%s' %s", participant->options.kind, participant->options.name, text);
+	warn("%s %s", GROUP_LABEL(participant->options.kind, participant->options.name), text);
 	set_history_fault(participant, FAULT_ARCHIVING, text);
 	participant->history.job_overdue_at = MSEC_NEVER;
 	participant->history.archive_error = 0; /* a failure replaces this fault */
@@ -172,14 +173,14 @@ static void log_dissolved(const struct participant *participant, const struct gr
 	const char *archive = participant->history.written.text;
 
 	if (archive[0] != '\0')
-		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " command%s archived in '%s/%s'",
-			options->kind, options->name, fact->position, fact->position == 1 ? " is" : "s are", options->data,
-			archive);
+		warn("two histories of %s met: ours lost, and its %" PRIu64 " command%s archived in '%s/%s'",
+			GROUP_LABEL(options->kind, options->name), fact->position, fact->position == 1 ? " is" : "s are",
+			options->data, archive);
 	else if (participant->group && group_annex_exists(participant->group))
-		warn("two histories of %s '%s' met: ours lost", options->kind, options->name);
+		warn("two histories of %s met: ours lost", GROUP_LABEL(options->kind, options->name));
 	else if (fact->position > 0)
-		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " commands are gone%s", options->kind,
-			options->name, fact->position, options->data ? "" : " (in memory only)");
+		warn("two histories of %s met: ours lost, and its %" PRIu64 " commands are gone%s",
+			GROUP_LABEL(options->kind, options->name), fact->position, options->data ? "" : " (in memory only)");
 }
 
 static void log_diverged(const struct participant *participant)
@@ -188,12 +189,12 @@ static void log_diverged(const struct participant *participant)
 	const char *archive = participant->history.written.text;
 
 	if (archive[0] != '\0')
-		warn("this member's copy of %s '%s' differs from the other members': it is archived in '%s/%s' and "
+		warn("this member's copy of %s differs from the other members': it is archived in '%s/%s' and "
 		     "fetched again",
-			options->kind, options->name, options->data, archive);
+			GROUP_LABEL(options->kind, options->name), options->data, archive);
 	else
-		warn("this member's copy of %s '%s' differs from the other members': it is fetched again", options->kind,
-			options->name);
+		warn("this member's copy of %s differs from the other members': it is fetched again",
+			GROUP_LABEL(options->kind, options->name));
 }
 
 /* ---- conflicts ---- */
@@ -206,7 +207,7 @@ static void report_conflict(struct participant *participant)
 	char ours[HISTORY_TEXT_SIZE], other[HISTORY_TEXT_SIZE], id[ID_SHORT_SIZE];
 
 	if (count == 1 && participant->history.has_conflict)
-		warn("%s '%s' no longer sees a conflicting history", options->kind, options->name);
+		warn("%s no longer sees a conflicting history", GROUP_LABEL(options->kind, options->name));
 	participant->history.has_conflict = count > 1;
 	history_text(&history[0], ours);
 	bool is_registry = strcmp(options->kind, REGISTRY_KIND) == 0;
@@ -214,9 +215,9 @@ static void report_conflict(struct participant *participant)
 	for (size_t i = 1; i < count; i++) {
 		history_text(&history[i], other);
 		report("conflict", NULL,
-			"%s '%s' has conflicting histories, and both keep their data: this member's (%s) and another (%s); "
+			"%s has conflicting histories, and both keep their data: this member's (%s) and another (%s); "
 			"end the conflict with: mosaik-%s resolve %s --discard HISTORY",
-			options->kind, options->name, ours, other, is_registry ? "group" : options->kind,
+			GROUP_LABEL(options->kind, options->name), ours, other, is_registry ? "group" : options->kind,
 			is_registry ? "--pool" : options->name);
 	}
 	id_format_short(&history[0].lineage, id);
@@ -230,9 +231,9 @@ static void report_contradiction(const struct participant *participant, const st
 
 	id_format_short(&fact->lineage, id);
 	report("conflict", NULL,
-		"the leader of %s '%s' lacks writes that this member has committed, probably because a voter was restored from "
+		"the leader of %s lacks writes that this member has committed, probably because a voter was restored from "
 		"an old copy; this member has left that leader, and keeps its data as history %s",
-		participant->options.kind, participant->options.name, id);
+		GROUP_LABEL(participant->options.kind, participant->options.name), id);
 }
 
 static void warn_if_peers_are_silent(const struct participant *participant)
@@ -241,9 +242,9 @@ static void warn_if_peers_are_silent(const struct participant *participant)
 	size_t answered = node_bootstraps_reached(runtime_node(participant->session->runtime));
 
 	if (answered < named && !group_name_is_internal(participant->listed) && participant_generation(participant) == 0)
-		warn("bootstrapped a new, empty %s '%s' although %zu of %zu named peers did not answer; if they have this %s, "
+		warn("bootstrapped a new, empty %s although %zu of %zu named peers did not answer; if they have this %s, "
 		     "writes here cause a conflict%s",
-			participant->options.kind, participant->options.name, named - answered, named,
+			GROUP_LABEL(participant->options.kind, participant->options.name), named - answered, named,
 			participant->options.kind,
 			participant->options.expect == 1 ? " (omit --expect 1 to wait for them)" : "");
 }
@@ -253,8 +254,8 @@ static void warn_excluded(const struct participant *participant, const struct id
 	char member[ID_SHORT_SIZE];
 
 	id_format_short(peer, member);
-	warn("member %s of %s '%s' runs an older version that cannot apply the log; it receives no data until it is upgraded",
-		member, participant->options.kind, participant->options.name);
+	warn("member %s of %s runs an older version that cannot apply the log; it receives no data until it is upgraded",
+		member, GROUP_LABEL(participant->options.kind, participant->options.name));
 }
 
 /* ---- the disk ---- */
@@ -264,19 +265,20 @@ static void report_disk(const struct participant *participant, enum member_condi
 	const char *kind = participant->options.kind, *name = participant->options.name, *data = participant->options.data;
 
 	if (fault == CONDITION_DISK_FULL) {
-		warn("%s '%s' cannot write: the disk of '%s' is full: waiting for free space", kind, name, data);
+		warn("%s cannot write: the disk of '%s' is full: waiting for free space", GROUP_LABEL(kind, name), data);
 		participant_faults_set_coded(participant, "disk", FAULT_DISK,
 			"cannot write: its disk is full. Free some space");
 	} else if (fault == CONDITION_DISK_STALLED && group_disk(participant->group)->is_missing) {
-		warn("the files of %s '%s' in '%s' were removed or replaced: the next write will fail", kind, name, data);
+		warn("the files of %s in '%s' were removed or replaced: the next write will fail", GROUP_LABEL(kind, name),
+			data);
 		participant_faults_set(participant, "disk", "has lost its files, which were removed or replaced");
 	} else if (fault == CONDITION_DISK_STALLED) {
-		warn("%s '%s' cannot write: a write to '%s' has not finished in %d s: check the disk", kind, name, data,
+		warn("%s cannot write: a write to '%s' has not finished in %d s: check the disk", GROUP_LABEL(kind, name), data,
 			HEALTH_PATIENCE / 1000);
 		participant_faults_set_coded(participant, "disk", FAULT_DISK,
 			"cannot write: its disk does not respond. Check the disk");
 	} else {
-		warn("%s '%s' can write: the disk of '%s' %s again", kind, name, data,
+		warn("%s can write: the disk of '%s' %s again", GROUP_LABEL(kind, name), data,
 			participant->told_disk == CONDITION_DISK_FULL ? "has free space" : "responds");
 		participant_faults_set(participant, "disk", NULL);
 	}
@@ -428,8 +430,9 @@ static void report_refused_peers(struct participant *participant, bool is_grante
 	participant->refused_peers = count;
 	if (count > 0) {
 		id_format_short(&refused->slot[0].key, peer);
-		snprintf(text, sizeof text, "%s '%s' refuses the ticket of node %s%s; check the tickets and the key lists",
-			participant->options.kind, participant->options.name, peer, count > 1 ? " and others" : "");
+		snprintf(text, sizeof text, "%s refuses the ticket of node %s%s; check the tickets and the key lists",
+			GROUP_LABEL(participant->options.kind, participant->options.name), peer,
+			count > 1 ? " and others" : "");
 	}
 	set_peer_fault(participant, "refused", count > 0 ? text : NULL);
 }
@@ -444,8 +447,8 @@ static void report_obstacles(struct participant *participant, bool is_granted)
 		return;
 	participant->obstacles = count;
 	snprintf(text, sizeof text,
-		"%s '%s' is not bootstrapped: %zu of its members may have data, but are refused or do not admit this node",
-		participant->options.kind, participant->options.name, count);
+		"%s is not bootstrapped: %zu of its members may have data, but are refused or do not admit this node",
+		GROUP_LABEL(participant->options.kind, participant->options.name), count);
 	set_peer_fault(participant, "bootstrap", count > 0 ? text : NULL);
 }
 
@@ -460,15 +463,15 @@ static void check_tickets(struct participant *participant)
 	report_refused_peers(participant, own->state == ADMISSION_GRANTED);
 	report_obstacles(participant, own->state == ADMISSION_GRANTED);
 	if (own->state == ADMISSION_GRANTED && participant->is_ticket_refused) {
-		warn("%s '%s' is served again: this node has a valid ticket", options->kind, options->name);
+		warn("%s is served again: this node has a valid ticket", GROUP_LABEL(options->kind, options->name));
 		set_ticket_fault(participant, NULL);
 	}
 	if (own->state == ADMISSION_GRANTED || (participant->is_ticket_refused && participant->ticket_fault == own->fault))
 		return;
 	admission_words(own, options->policy, "this node's", words);
-	report("ticket-refused", NULL, "%s '%s' is not served until this node has a valid ticket (--ticket): %s", options->kind,
-		options->name, words);
-	snprintf(fault, sizeof fault, "%s '%s' is not served: this node's ticket %s", options->kind, options->name,
+	report("ticket-refused", NULL, "%s is not served until this node has a valid ticket (--ticket): %s",
+		GROUP_LABEL(options->kind, options->name), words);
+	snprintf(fault, sizeof fault, "%s is not served: this node's ticket %s", GROUP_LABEL(options->kind, options->name),
 		jwt_fault_text(own->fault));
 	set_ticket_fault(participant, fault);
 	participant->ticket_fault = own->fault;
@@ -491,8 +494,8 @@ void participant_faults_fact(struct participant *participant, msec now, const st
 	else if (fact->kind == GROUP_CONFLICT && participant->group)
 		report_conflict(participant);
 	else if (fact->kind == GROUP_SPLIT)
-		warn("%s '%s' has two histories: selecting the one to keep", participant->options.kind,
-			participant->options.name);
+		warn("%s has two histories: selecting the one to keep",
+			GROUP_LABEL(participant->options.kind, participant->options.name));
 	else if (fact->kind == GROUP_DISSOLVED)
 		log_dissolved(participant, fact);
 	else if (fact->kind == GROUP_DIVERGED)

@@ -15,6 +15,7 @@
 #include "core/base/memory.h"
 #include "program/host/participant.h"
 #include "program/options/notice.h"
+#include "mesh/discovery/group_name.h"
 
 #define POLL_EVERY 500     /* msec */
 #define LABEL_SIZE (ENTRY_HOST_MAX + ID_SHORT_SIZE + 4)
@@ -135,9 +136,9 @@ static void log_leader(struct participant_log *log, const struct group_fact *fac
 	if (!takes_line(log, SEVERITY_NOTICE, id_is_zero(&fact->peer) ? "no leader" : event))
 		return;
 	if (id_is_zero(&fact->peer))
-		notice("%s '%s' has no leader", store->kind, store->name);
+		notice("%s has no leader", GROUP_LABEL(store->kind, store->name));
 	else
-		notice("%s '%s': %s, in term %" PRIu64, store->kind, store->name, event, fact->term);
+		notice("%s: %s, in term %" PRIu64, GROUP_LABEL(store->kind, store->name), event, fact->term);
 }
 
 static void poll_voter(struct participant_log *log, msec now, const struct group_member *member)

@@ -19,6 +19,7 @@
 #include "io/os/memory_limit.h"
 #include "node/node_memory.h"
 #include "stores/collections/collection.h"
+#include "mesh/discovery/group_name.h"
 
 #define FIND_EVERY 10000 /* msec; a container can be resized while it runs */
 #define TOTALS_EVERY 20 /* msec */
@@ -83,7 +84,8 @@ int participant_memory_refuse(const struct participant *participant, enum shorta
 	shortage.room = node_memory_kept_room(runtime_node(participant->session->runtime), shortage.limit,
 		phase == SHORTAGE_NEW ? 0 : needed);
 	participant_memory_describe(&shortage, text, sizeof text);
-	report("no-capacity", NULL, "%s '%s' is not served: %s; its data is unchanged", options->kind, options->name, text);
+	report("no-capacity", NULL, "%s is not served: %s; its data is unchanged", GROUP_LABEL(options->kind, options->name),
+		text);
 	if (options->shortage)
 		*options->shortage = shortage;
 	return EXIT_SYSTEM;
@@ -155,6 +157,14 @@ static void append_quota_advice(const struct participant *participant, char text
 		participant_faults_append_edit(participant, &edit, text);
 }
 
+/* Bytes. The content of a stream is not in memory. */
+static uint64_t quota_use(const struct group *group)
+{
+	const struct state_ops *ops = group_state(group)->ops;
+
+	return ops->size || !ops->describe ? group_memory_use(group).state : group_settings_info(group).bytes;
+}
+
 static void set_warning(const struct participant *participant, const struct warning *warning, unsigned percent, unsigned *last)
 {
 	char text[ENTRY_NAME_MAX];
@@ -165,7 +175,7 @@ static void set_warning(const struct participant *participant, const struct warn
 	if (warning == &quota_warning && percent > 0)
 		append_quota_advice(participant, text);
 	if (*last == 0)
-		warn("%s '%s' %s", participant->options.kind, participant->options.name, text);
+		warn("%s %s", GROUP_LABEL(participant->options.kind, participant->options.name), text);
 	participant_faults_set(participant, warning->topic, percent > 0 ? text : NULL);
 	*last = percent;
 }
@@ -231,8 +241,7 @@ void participant_memory_turn(struct participant *participant, msec now)
 	uint64_t quota = node_memory_quota(runtime_node(participant->session->runtime), &participant->id);
 
 	set_warning(participant, &quota_warning,
-		quota > 0 ? memory_budget_warning(group_memory_use(participant->group).state, quota, own->of_quota) : 0,
-		&own->of_quota);
+		quota > 0 ? memory_budget_warning(quota_use(participant->group), quota, own->of_quota) : 0, &own->of_quota);
 	divide_disk(participant);
 	if (group_disk(participant->group)->is_measured)
 		report_full_disk(participant, disk_budget_is_full(&all->disk, all->is_disk_full));

@@ -10,6 +10,7 @@
 #include "program/host/participant.h"
 #include "consensus/member/group_role.h"
 #include "disk/raftlog/store_directory.h"
+#include "mesh/discovery/group_name.h"
 
 #define CHECK_EVERY 1000 /* msec */
 
@@ -35,9 +36,9 @@ void participant_quarantine_open(struct participant *participant, msec now, cons
 
 	if (found->aside[0] == '\0')
 		return;
-	report("damaged", NULL, "%s of %s '%s' in '%s' %s damaged and is quarantined in '%s'. %s",
-		is_new ? "the data" : "earlier data", options->kind, options->name, options->data, is_new ? "is" : "was",
-		found->aside,
+	report("damaged", NULL, "%s of %s in '%s' %s damaged and is quarantined in '%s'. %s",
+		is_new ? "the data" : "earlier data", GROUP_LABEL(options->kind, options->name), options->data,
+		is_new ? "is" : "was", found->aside,
 		options->is_lock_group
 			? "Check the disk, then remove that directory"
 			: "This replica fetches the data from an intact one. No empty store is bootstrapped until "

@@ -13,6 +13,7 @@
 #include "program/session/awaited.h"
 #include "program/session/refusal.h"
 #include "disk/raftlog/store_recover.h"
+#include "mesh/discovery/group_name.h"
 
 static _Noreturn void absent(const struct participant_options *options)
 {
@@ -20,7 +21,7 @@ static _Noreturn void absent(const struct participant_options *options)
 		"use the same options as at its creation: network, name, --key, --lan, types (-T), --capacity or --sm-id",
 		NULL};
 
-	fail(EXIT_CONFIG, "no-data", hints, "there is no data of %s '%s' in '%s'", options->kind, options->name, options->data);
+	fail(EXIT_CONFIG, "no-data", hints, "there is no data of %s in '%s'", GROUP_LABEL(options->kind, options->name), options->data);
 }
 
 static _Noreturn void ask(const struct participant_options *options, const struct recovered *found)
@@ -29,8 +30,8 @@ static _Noreturn void ask(const struct participant_options *options, const struc
 		"run it on one survivor only: the one with the highest term, and then the highest index", NULL};
 
 	fail(EXIT_USAGE, "survivors", hints,
-		"%s '%s' is at version %llu here (term %llu, index %llu, voters %zu): add --from-survivors to make this "
-		"member the only voter", options->kind, options->name, (unsigned long long)found->position,
+		"%s is at version %llu here (term %llu, index %llu, voters %zu): add --from-survivors to make this "
+		"member the only voter", GROUP_LABEL(options->kind, options->name), (unsigned long long)found->position,
 		(unsigned long long)found->term, (unsigned long long)found->index, found->voters);
 }
 
@@ -39,8 +40,8 @@ static int tell(const struct participant_options *options, const struct recovere
 	bool is_stream = found->next_offset != STATE_FIGURE_NONE;
 	unsigned long long point = is_stream ? found->next_offset : found->position;
 
-	warn("%s '%s' continues from %s %llu with this member as the only voter: "
-		"acknowledged writes after that may be lost", options->kind, options->name,
+	warn("%s continues from %s %llu with this member as the only voter: "
+		"acknowledged writes after that may be lost", GROUP_LABEL(options->kind, options->name),
 		is_stream ? "offset" : "version", point);
 	if (printf("%llu\n", point) < 0 || fflush(stdout) != 0)
 		fail(EXIT_IO, "stdout", NULL, "cannot write to stdout: %s", strerror(errno));
@@ -56,11 +57,11 @@ static _Noreturn void refuse(const struct participant_options *options, enum sto
 	if (why == STORE_RECOVER_DAMAGED)
 		fail(EXIT_DATA, "damaged", NULL, "the data in '%s' is damaged: nothing was changed", options->data);
 	if (why == STORE_RECOVER_EMPTY)
-		fail(EXIT_DATA, "empty", NULL, "'%s' has no data of %s '%s' yet: nothing was changed",
-			options->data, options->kind, options->name);
+		fail(EXIT_DATA, "empty", NULL, "'%s' has no data of %s yet: nothing was changed",
+			options->data, GROUP_LABEL(options->kind, options->name));
 	fail(EXIT_DATA, "gave-way", NULL,
-		"this copy of %s '%s' gave way to another history, whose members have the current data: nothing was changed",
-		options->kind, options->name);
+		"this copy of %s gave way to another history, whose members have the current data: nothing was changed",
+		GROUP_LABEL(options->kind, options->name));
 }
 
 int participant_recover(const struct common *common, const struct participant_options *options, const char *new_key, bool sure)
@@ -97,8 +98,8 @@ int participant_recover(const struct common *common, const struct participant_op
 	if (result.quarantined[0])
 		warn("using the quarantined store '%s', because the current one has no commands", result.quarantined);
 	if (result.is_wal_lost)
-		warn("the write-ahead log of %s '%s' is missing or damaged, so its last writes may be lost; prefer an intact survivor",
-			options->kind, options->name);
+		warn("the write-ahead log of %s is missing or damaged, so its last writes may be lost; prefer an intact survivor",
+			GROUP_LABEL(options->kind, options->name));
 	if (options->check_survivor)
 		options->check_survivor(options->name, &recovery, &result);
 	if (!sure)

@@ -5,6 +5,7 @@
 
 #include "program/host/participant.h"
 #include "consensus/member/group_role.h"
+#include "mesh/discovery/group_name.h"
 
 #define CHECK_EVERY 200 /* msec; well below the time for which the candidates of a bootstrap settle */
 #define REPORT_AFTER 3000 /* msec; every start has a short wait */
@@ -25,14 +26,14 @@ static void report_wait(const struct participant *participant, const char *silen
 	char text[ENTRY_NAME_MAX];
 
 	if (!silent) {
-		warn("%s '%s' is not bootstrapped, because another replica has a fault; 'mosaik status' shows it",
-			options->kind, options->name);
+		warn("%s is not bootstrapped, because another replica has a fault; 'mosaik status' shows it",
+			GROUP_LABEL(options->kind, options->name));
 		return;
 	}
 	snprintf(text, sizeof text,
 		"is not served: the peer %.80s may have it, and has not answered. To start empty anyway, add --expect 1",
 		silent);
-	warn("%s '%s' %s", options->kind, options->name, text);
+	warn("%s %s", GROUP_LABEL(options->kind, options->name), text);
 	participant_faults_set_coded(participant, TOPIC, FAULT_NOT_SERVED, text);
 }
 

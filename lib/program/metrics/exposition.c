@@ -10,6 +10,7 @@
 #include "mesh/access/access_policy.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "mesh/discovery/pool_note.h"
 #include "mesh/discovery/replica_note.h"
 
@@ -20,7 +21,7 @@ struct exposed {
 	uint64_t uptime;             /* seconds */
 	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.group.status */
 	uint64_t jobs_lost, jobs_retrying, jobs_age; /* the age is in seconds */
-	uint64_t jobs_finished, on_hold;
+	uint64_t jobs_finished, jobs_delayed, schedules_failed, on_hold;
 	uint64_t memory, quota; /* from the SIZE item of a group */
 	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
 	size_t labels_at, labels_size; /* in the text of all labels; see print_items */
@@ -131,6 +132,9 @@ static const struct metric metrics[] = {
 	{REPORT_GROUP, "mosaik_store_jobs_running", "Jobs that workers hold.", FIELD(item.group.jobs_running)},
 	{REPORT_GROUP, "mosaik_store_jobs_failed", "Jobs that reached the retry limit.", FIELD(item.group.jobs_failed)},
 	{REPORT_GROUP, "mosaik_store_jobs_retrying", "Jobs that wait for their next attempt.", FIELD(jobs_retrying)},
+	{REPORT_GROUP, "mosaik_store_jobs_delayed", "Jobs that wait for their time or their next attempt.",
+		FIELD(jobs_delayed)},
+	{REPORT_GROUP, "mosaik_store_schedules_failed", "Repeating jobs whose last run has failed.", FIELD(schedules_failed)},
 	{REPORT_GROUP, "mosaik_store_jobs_lost", "Jobs that the capacity evicted, and that were not dismissed.",
 		FIELD(jobs_lost)},
 	{REPORT_GROUP, "mosaik_store_jobs_oldest_age_seconds", "Time for which the oldest ready job has waited.",
@@ -162,6 +166,7 @@ static const struct backlog_metric {
 	{"mosaik_backlog_no_source", "1 if a collector has found no producer."},
 	{"mosaik_backlog_on_hold", "1 if the group was paused with pause."},
 	{"mosaik_backlog_finished_records_total", "Records that the group has acknowledged at its present producer or leader."},
+	{"mosaik_backlog_delayed_records", "Records of the group that wait for their next attempt."},
 };
 
 /* n: an index into backlog_metrics. */
@@ -174,7 +179,8 @@ static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 	bool is_group = row->kind == BACKLOG_GROUP && !id_is_zero(&row->group);
 	const uint64_t values[] = {row->records, row->bytes, backlogs_oldest_seconds(row), row->in_flight, row->failed,
 		row->lost, is_stalled, row->members, row->is_archive, row->blocked, lacks_file, lacks_source,
-		is_group ? row->is_on_hold : REPORT_UNKNOWN, is_group ? row->finished : REPORT_UNKNOWN};
+		is_group ? row->is_on_hold : REPORT_UNKNOWN, is_group ? row->finished : REPORT_UNKNOWN,
+		is_group ? row->delayed : REPORT_UNKNOWN};
 
 	static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");
@@ -190,6 +196,8 @@ static struct exposed exposed_group(const struct report_group *group)
 		.jobs_retrying = group->has_job_history ? group->jobs_retrying : UINT64_MAX,
 		.jobs_age = group->has_job_history && group->jobs_age != UINT64_MAX ? group->jobs_age / 1000 : UINT64_MAX,
 		.jobs_finished = group->jobs_finished > 0 ? group->jobs_finished : UINT64_MAX,
+		.jobs_delayed = group->has_job_history ? u64_max(group->jobs_delayed, group->jobs_retrying) : UINT64_MAX,
+		.schedules_failed = group->has_job_history ? group->schedules_failed : UINT64_MAX,
 		.on_hold = group->has_job_history ? group->is_on_hold : UINT64_MAX,
 		.memory = UINT64_MAX,
 		.quota = UINT64_MAX,

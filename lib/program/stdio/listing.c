@@ -57,7 +57,7 @@ static void choose(struct listing *listing, const char *wanted)
 
 bool listing_is_yes_no(enum column_kind kind)
 {
-	return kind == COLUMN_YES_NO || kind == COLUMN_EXTRA_YES_NO;
+	return kind == COLUMN_YES_NO || kind == COLUMN_EXTRA_YES_NO || kind == COLUMN_DETAIL_YES_NO;
 }
 
 bool listing_is_number(enum column_kind kind)

@@ -3,6 +3,7 @@
  */
 #include "stores/collections/pqueue_internal.h"
 
+#include "core/base/minmax.h"
 #include "stores/collections/lease.h"
 
 void collection_figures(const void *self, struct state_figures *out)
@@ -28,4 +29,5 @@ void collection_figures(const void *self, struct state_figures *out)
 		out->jobs_failed += lease.state == LEASE_FAILED;
 		out->jobs_retrying += pqueue_awaits_retry(collection, key);
 	}
+	out->jobs_delayed = u64_less(out->entries, out->jobs_ready + out->jobs_running + out->jobs_failed);
 }

@@ -33,7 +33,7 @@ struct pool_spec {
 	char name[POOL_NAME_MAX + 1];
 	char types[24]; /* of a collection, with every part: "str:u64" */
 	uint64_t capacity; /* entries of a queue; 0: no limit */
-	uint64_t quota; /* bytes of a collection; 0: no limit */
+	uint64_t quota; /* bytes; 0: no limit */
 	enum store_timing timing;
 	uint64_t keep_bytes, attempts; /* of a stream; keep_bytes is UINT64_MAX without a limit */
 	msec keep_age; /* likewise; MSEC_NEVER: no limit */

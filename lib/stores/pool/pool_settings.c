@@ -40,7 +40,8 @@ struct store_settings pool_settings_from_spec(const struct pool_spec *spec)
 
 	all.timing = spec->timing;
 	all.replicas = spec->replicas;
-	all.quota = spec->quota;
+	if (spec->quota > 0)
+		store_settings_set_number(&all, SETTING_QUOTA, spec->quota);
 	all.capacity = spec->capacity;
 	all.keep = (struct stream_retention){spec->keep_bytes, spec->keep_age, spec->deletes_finished};
 	if (spec->attempts > 0)

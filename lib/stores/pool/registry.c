@@ -214,6 +214,8 @@ uint64_t registry_spec_needs(const struct pool_spec *spec)
 {
 	bool is_stream = strcmp(spec->kind, "stream") == 0;
 
+	if (is_stream && spec->quota > 0)
+		return SKILL_V0_9;
 	return near_is_long_hex(spec->tag) || (is_stream && near_is_long_hex(spec->name)) ? SKILL_V0_9 : 0;
 }
 

@@ -1,6 +1,7 @@
 /* stream_command.c - see stream_command.h. A command is [kind, fields ...], in the order of struct stream_command. */
 #include "streams/replica/stream_command.h"
 
+#include "consensus/state/settings_wire.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 #include "streams/ledger/checkpoint.h"
@@ -142,8 +143,11 @@ bool stream_command_may_delete(const struct stream_command *command)
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 {
 	struct stream_command command;
+	struct store_settings edit;
 
 	(void)state;
+	if (settings_is_edit(encoded) && settings_edit_decode(encoded, &edit) == OK)
+		return store_settings_has(&edit, SETTING_QUOTA) ? SKILL_V0_9 : 0;
 	if (stream_command_decode(encoded, &command) != OK)
 		return 0;
 	if (command.kind == STREAM_RESTORE_FORMS)

@@ -4,8 +4,8 @@
  * APPEND, APPEND_NUMBERED and DECLARE need the permission `write`, PUT_GROUP needs `work`, and `serve` allows all.
  * A stream grants no client sessions.
  *
- * A replica may refuse a batch before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space. ERROR_BUSY
- * means that the stream is starting or being restored. The publisher can retry after both.
+ * A replica may refuse a batch before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space, or that the
+ * quota is reached. ERROR_BUSY means that the stream is starting or being restored. The publisher can retry after both.
  *
  * A client may compress the batches of APPEND, APPEND_NUMBERED and RESTORE_PAGE. The replica that admits the command refuses
  * a bad frame with ERROR_MALFORMED. It then sets `is_verified`. An unverified one, as in the logs of 0.5, is STREAM_INVALID.

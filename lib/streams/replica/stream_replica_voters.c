@@ -7,6 +7,7 @@
  * Publishers at full speed are as fast as a copy, which would then never end. While a copy is less than twice as fast as the
  * stream, all replicas therefore hold their proposals back for half of the time.
  */
+#include "consensus/member/group_settings.h"
 #include "core/base/minmax.h"
 #include "consensus/member/group_role.h"
 #include "core/wire/skill.h"
@@ -340,6 +341,7 @@ void stream_voters_turn(struct stream_replica *replica)
 		replica->gate.clock_ahead = time_of(&poll).latest - replica->now;
 		stream_clock_observe(replica, &view, time_of(&poll).earliest);
 	}
+	replica->gate.quota = group_settings_effective_quota(replica->options.group);
 	replica->gate.is_cut_off = id_is_zero(&view.leader) || view.needs_snapshot;
 	stream_state_set_gate(group_state(replica->options.group), replica->gate);
 	if (view.lead_term != 0 && poll.count >= poll.quorum)

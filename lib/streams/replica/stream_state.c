@@ -15,9 +15,17 @@ static void signature(const void *self, struct buffer *out)
 	buffer_append(out, bytes_of_text(STREAM_KIND));
 }
 
+/* The batch that crosses the quota is admitted, so no record is too large for an empty stream. */
+static bool is_at_quota(const struct stream_state *state, uint64_t pending)
+{
+	return state->gate.quota > 0 && state->summary.extents.bytes + pending >= state->gate.quota;
+}
+
 static enum stream_intake intake_of(const struct stream_state *state)
 {
-	return id_is_zero(&state->summary.backup) ? state->gate.intake : STREAM_IS_RESTORING;
+	if (!id_is_zero(&state->summary.backup))
+		return STREAM_IS_RESTORING;
+	return state->gate.intake == STREAM_IS_OPEN && is_at_quota(state, 0) ? STREAM_IS_FULL : state->gate.intake;
 }
 
 /* Decompresses the batches of the command into `plain`, and makes the command refer to them. */
@@ -79,6 +87,8 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 
 	if (is_append && intake_of(state) == STREAM_IS_RESTORING)
 		return ERROR_BUSY;
+	if (is_append && command.batch.records.size > 0 && is_at_quota(state, proposer->pending))
+		return ERROR_NO_CAPACITY;
 	command.batch.written = stream_extents_date(&state->summary.extents, state->summary.retention,
 		msec_max(0, proposer->now + state->gate.clock_ahead));
 	if (stream_command_has_compressed(&command))

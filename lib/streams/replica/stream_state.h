@@ -35,6 +35,7 @@ struct stream_summary {
 struct stream_gate {
 	enum stream_intake intake;
 	msec clock_ahead; /* the time for new records, minus `now` */
+	uint64_t quota; /* retained bytes from which no further batch is admitted; 0: none */
 	bool is_cut_off; /* it has no leader, or is far behind; a client should try another replica */
 };
 

@@ -9,6 +9,7 @@
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/page.h"
 
+#define READ_HEADER "Mosaik-Read"
 #define HEALTH_PATH "/health"
 #define METRICS_PATH "/metrics"
 #define OPENAPI_PATH "/v1/openapi.json"
@@ -62,6 +63,15 @@ static bool is_get(const struct http_request *request)
 	return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
 }
 
+/*
+ * Returns the request of a GET that calls a verb, or NULL. The status page reads this way, because a browser may not POST.
+ * Another web site cannot set this header without a preflight, which the gateway refuses.
+ */
+static const char *read_request(struct http_exchange *exchange, const struct http_request *request)
+{
+	return strcmp(request->method, "GET") == 0 ? http_request_header(exchange, READ_HEADER) : NULL;
+}
+
 /* haproxy checks with OPTIONS by default. */
 static bool is_health_check(const struct http_request *request)
 {
@@ -91,7 +101,7 @@ static void refuse(struct http_exchange *exchange, const struct http_request *re
 	task_refuse(exchange, error, is_post(request) ? API_NOT_APPLIED : API_READS_ONLY);
 }
 
-static bool check_route(const struct http_request *request, struct api_error *error)
+static bool check_route(const struct http_request *request, bool is_verb, struct api_error *error)
 {
 	if (!is_post(request) && !is_get(request))
 		return api_fail(error, 405, "route", "this path allows only %s", methods_of(request->path));
@@ -99,7 +109,7 @@ static bool check_route(const struct http_request *request, struct api_error *er
 		(request->query.count > 0 && strcmp(request->query.name, "priority") != 0))
 		return api_fail(error, 400, "route",
 			"a URL must have no query, except ?priority= of add.raw; operands and options belong in the body");
-	return is_post(request) || is_document(request->path) || inspections_serve(request->path) ||
+	return is_verb || is_document(request->path) || inspections_serve(request->path) ||
 		api_fail(error, 400, "route",
 			"use POST /v1/KIND/NAME/VERB, or GET /v1/status, /v1/graph, /v1/locks, "
 			"/v1/openapi.json, /health, /metrics or /");
@@ -160,7 +170,7 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 	return api_fail(error, 403, "not-allowed", "the gateway's host certificate lacks %s", permission);
 }
 
-static bool check_token_of_post(const struct token_grant *grant, const char *path, struct api_error *error)
+static bool check_token_of_verb(const struct token_grant *grant, const char *path, struct api_error *error)
 {
 	char permission[PERMISSION_TEXT_SIZE];
 	struct api_request request;
@@ -177,14 +187,15 @@ static bool check_token_of_post(const struct token_grant *grant, const char *pat
 }
 
 /* grant: NULL if the gateway has no tokens. Every token may read the OpenAPI document. */
-static bool check_token(const struct token_grant *grant, const struct http_request *request, struct api_error *error)
+static bool check_token(const struct token_grant *grant, const struct http_request *request, bool is_verb,
+	struct api_error *error)
 {
 	const char *report = strcmp(request->path, METRICS_PATH) == 0 ? TOKEN_METRICS : TOKEN_STATUS;
 
 	if (!grant)
 		return true;
-	if (is_post(request))
-		return check_token_of_post(grant, request->path, error);
+	if (is_verb)
+		return check_token_of_verb(grant, request->path, error);
 	return strcmp(request->path, OPENAPI_PATH) == 0 || token_grants_report(grant, report) ||
 		api_fail(error, 403, "not-allowed", "the token lacks %s", report);
 }
@@ -226,7 +237,8 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 		.host = request->head.host,
 		.origin = http_request_header(exchange, "Origin"),
 		.authorization = http_request_header(exchange, "Authorization")};
-	bool is_immediate = !caller.posts && is_document(request->path);
+	bool is_verb = caller.posts || read_request(exchange, request) != NULL;
+	bool is_immediate = !is_verb && is_document(request->path);
 	const struct token_grant *grant;
 	struct api_error error;
 	struct page_file file;
@@ -242,8 +254,8 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 		http_respond(exchange, 200, file.content_type, file.content);
 	} else if (is_health_check(request)) {
 		answer_health(gateway, exchange, request);
-	} else if (!api_guard_admits(&gateway->tokens, &caller, &grant, &error) || !check_route(request, &error) ||
-		!check_token(grant, request, &error) || !check_limits(gateway, request, &error) ||
+	} else if (!api_guard_admits(&gateway->tokens, &caller, &grant, &error) || !check_route(request, is_verb, &error) ||
+		!check_token(grant, request, is_verb, &error) || !check_limits(gateway, request, &error) ||
 		(!is_immediate && !check_capacity(gateway, &error))) {
 		refuse(exchange, request, &error);
 	} else if (is_immediate) {
@@ -255,14 +267,16 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 {
 	struct gateway *gateway = self;
 	bool wants_json = api_framing_wants_json(request->path, http_request_header(exchange, "Accept"));
+	const char *read = read_request(exchange, request);
 	struct api_request parsed;
 	struct api_error error;
 
 	if (!check_limits(gateway, request, &error)) {
 		refuse(exchange, request, &error);
-	} else if (is_get(request)) {
+	} else if (is_get(request) && !read) {
 		inspections_add(gateway->inspections, request->path, wants_json, exchange);
-	} else if (api_request_read(request->path, request->body, &parsed, &error) &&
+	} else if (api_request_read(request->path, read ? bytes_of_text(read) : request->body, &parsed, &error) &&
+		(!read || !parsed.writes || api_fail(&error, 405, "route", "this verb writes, so it needs POST")) &&
 		(request->query.count == 0 || api_request_read_priority(request->query.value, &parsed, &error)) &&
 		check_permission(gateway, &parsed, &error) && check_waiting(gateway, &parsed, &error)) {
 		if (wants_json)

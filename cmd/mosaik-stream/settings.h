@@ -9,6 +9,7 @@
 /* Which records of a group `failed`, `retry` and `dismiss` apply to. */
 struct record_choice {
 	bool now, all, delayed;
+	bool content; /* `failed` also prints each record */
 };
 
 struct stream_settings {

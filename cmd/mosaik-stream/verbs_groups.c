@@ -79,6 +79,16 @@ static void print_key(struct listing *listing, struct record_lookup *lookup, con
 	buffer_fini(&key);
 }
 
+static void print_content(struct listing *listing, struct record_lookup *lookup, uint64_t offset)
+{
+	struct bytes record;
+
+	if (record_lookup_find(lookup, offset, &record))
+		listing_text(listing, RECORD_ROW_DATA, record);
+	else
+		warn("the record at offset %" PRIu64 " is deleted or unreadable", offset);
+}
+
 static void print_records(struct listing *listing, struct stream_client *client)
 {
 	const struct group_checkpoint *group = &client->admin.group;
@@ -90,6 +100,8 @@ static void print_records(struct listing *listing, struct stream_client *client)
 		if (!group_rows_fill_record(&client->admin, record, client->invocation->settings->records.delayed, listing))
 			continue;
 		print_key(listing, &lookup, &group->mode, record->offset);
+		if (client->invocation->settings->records.content)
+			print_content(listing, &lookup, record->offset);
 		listing_end_row(listing);
 	}
 	record_lookup_fini(&lookup);
@@ -97,8 +109,9 @@ static void print_records(struct listing *listing, struct stream_client *client)
 
 int verbs_failed(const struct stream_invocation *invocation)
 {
+	const struct record_choice *choice = &invocation->settings->records;
 	struct column columns[RECORD_ROW_COLUMNS];
 
-	group_rows_record_columns(invocation->settings->records.delayed, true, columns);
+	group_rows_record_columns(choice->delayed, choice->content ? ROW_ENDS_WITH_DATA : ROW_ENDS_WITH_KEY, columns);
 	return list_groups(invocation, columns, print_records);
 }

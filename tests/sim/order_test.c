@@ -242,7 +242,7 @@ static void check_committed(struct order_world *world, size_t leader)
 	for (uint64_t offset = 0; offset < checkpoint.cursor; offset++) {
 		struct model_record *record = &world->record[offset];
 		struct checkpoint_record stored = listed(&checkpoint, offset);
-		struct bytes error = failure_texts_get(checkpoint.errors, offset);
+		struct bytes error = failure_texts_get(checkpoint.errors, offset).text;
 
 		if (stored.state == CHECKPOINT_WAITING) {
 			record->due = (msec)stored.due;

@@ -1,4 +1,5 @@
-// The status page. It polls three routes and draws their answers. Text from the network only ever becomes a text node.
+// The status page. It polls three routes and draws their answers, and it reads failed items on request.
+// Text from the network only ever becomes a text node.
 
 /**
  * The members of the answers that this page uses; see mosaik-status(1), mosaik-catalog(1) and mosaik-group(1).
@@ -7,7 +8,8 @@
  * @typedef {{store: string, kind: ?string, health: string, leader: ?string, voters: ?number, up: ?number,
  *     survives: ?number, lag: ?number, disk_bytes: ?number, hosts: ?string[]}} Store
  * @typedef {{stream: string, group: ?string, members: ?number, lag: ?number, oldest_s: ?number, failed: ?number, lost: ?number,
- *     in_flight: ?number, blocked: ?number, kind: string}} Backlog
+ *     in_flight: ?number, blocked: ?number, ready: ?number, delayed: ?number, is_on_hold: boolean, hosts: ?string[],
+ *     kind: string}} Backlog
  * @typedef {{absent: string, kind: string, host: ?string, node: ?string, state: string}} Absent
  * @typedef {{problem?: string, note?: string, severity?: string, text: string, advice: string}} Reason
  * @typedef {{status: string, problems: Reason[], notes: Reason[], nodes: Peer[], stores: Store[],
@@ -18,6 +20,9 @@
 
 /** @typedef {Element | string | number | null} Content */
 /** @typedef {{name: string, peers: Peer[], x: number, y: number}} Host */
+/** @typedef {Content[] & {detail?: Element}} Row the detail is shown below the cells */
+/** @typedef {{name: string, cause: string, content: ?string}} FailedItem */
+/** @typedef {{failed: ?number, items: FailedItem[] | Error | null}} FailedList `failed` is the count when it was requested */
 /** @typedef {{time: number, lag: number, afterGap: boolean}} Sample */
 
 const POLL_MS = 2000;
@@ -28,6 +33,11 @@ const REASONS_SHOWN = 3;
 const ROWS_UNCOUNTED = 10;
 const TOKEN_KEY = 'mosaik-token';
 const SHORT_ID = 10;
+const FAILED_SHOWN = 20;
+const CONTENT_SHOWN = 200; // characters
+
+/** A command in advice. A backslash escapes an apostrophe in a name. */
+const COMMAND = /'(mosaik (?:\\.|[^'\\])*)'/g;
 
 /** The statuses, besides 401, with which the gateway or a proxy refuses a token. */
 const TOKEN_REFUSALS = [400, 403, 431];
@@ -46,6 +56,12 @@ const CAUSES = ['isolated', 'disk-full', 'disk-stalled', 'voter-down', 'silent',
 const tables = new Map();
 /** @type {Map<string, Sample[]>} The history of each backlog. */
 const series = new Map();
+/** @type {Map<string, FailedList>} The backlogs that the user has opened. */
+const opened = new Map();
+/** @type {Map<string, string>} The advice that each group of reasons shows. */
+let shownAdvice = new Map();
+/** Draws the backlogs of the last status again. */
+let redrawBacklogs = () => {};
 /** @type {Peer[]} */
 let peers = [];
 /** @type {Set<string>} In lower case. */
@@ -171,8 +187,18 @@ function nameCell(...parts) {
 	return html('span', {class: 'name'}, ...parts);
 }
 
-/** @param {Content} cell */
+/** @param {Element[]} list */
+function badges(list) {
+	return nameCell(...list.flatMap((one, index) => index > 0 ? [' ', one] : [one]));
+}
+
+/**
+ * The visible text. A drawing has only a tooltip.
+ * @param {Content} cell
+ */
 function textOf(cell) {
+	if (cell instanceof SVGElement)
+		return '';
 	return cell instanceof Element ? String(cell.textContent) : String(cell);
 }
 
@@ -187,10 +213,11 @@ function matches(row, word) {
 
 /**
  * Shows the rows that match every word of the filter. The first cell identifies a row between redraws.
- * @param {string} id @param {string[]} headings @param {Content[][]} rows @param {string} ifEmpty
+ * @param {string} id @param {string[]} headings @param {Row[]} rows @param {string} ifEmpty
  */
 function showTable(id, headings, rows, ifEmpty) {
-	const words = /** @type {HTMLInputElement} */ (byId('filter')).value.toLowerCase().split(/\s+/);
+	const words = /** @type {HTMLInputElement} */ (byId('filter')).value.toLowerCase()
+		.split(/\s+|(?<=(?:^|\s)on)-(?=hold(?:\s|$))/); // the summary's note is spelled on-hold
 	/** @param {Content} cell */
 	const copy = cell => cell instanceof Element ? /** @type {Element} */ (cell.cloneNode(true)) : cell;
 	const matching = rows.filter(row => words.every(word => matches(row, word)));
@@ -200,8 +227,11 @@ function showTable(id, headings, rows, ifEmpty) {
 	show(id, rows.length === 0 ? muted(ifEmpty) : html('table', {},
 		matching.length < rows.length || rows.length > ROWS_UNCOUNTED ? html('caption', {}, total) : '',
 		html('thead', {}, html('tr', {}, ...headings.map(heading => html('th', {scope: 'col'}, heading)))),
-		html('tbody', {}, ...matching.map(row => html('tr', {'data-key': textOf(row[0])},
-			...row.map(cell => html('td', {}, copy(cell))))))));
+		html('tbody', {}, ...matching.flatMap(row => [
+			html('tr', {'data-key': textOf(row[0])}, ...row.map(cell => html('td', {}, copy(cell)))),
+			row.detail ? html('tr', {class: 'detail', 'data-key': `${textOf(row[0])} detail`},
+				html('td', {colspan: String(row.length)}, copy(row.detail))) : [],
+		].flat()))));
 }
 
 // ---- text ----
@@ -240,6 +270,7 @@ function clock(time) {
 
 /**
  * Groups the reasons whose advice differs only in the operands of its commands. Causes precede their effects.
+ * The reason whose advice is shown stays the first of its group, so that a selected command does not change.
  * @param {Reason[]} reasons
  */
 function groupReasons(reasons) {
@@ -249,8 +280,10 @@ function groupReasons(reasons) {
 	const groups = new Map();
 
 	for (const reason of [...reasons].sort((a, b) => rank(a) - rank(b) || byName(a.text, b.text))) {
-		const key = reason.advice.replace(/('mosaik \w+ \w+)[^']*/g, '$1');
-		groups.set(key, [...groups.get(key) || [], reason]);
+		const key = reason.advice.replace(COMMAND, (_, command) => command.split(' ', 3).join(' '));
+		const others = groups.get(key) || [];
+		const isShown = reason.advice === shownAdvice.get(key) && !others.some(other => other.advice === reason.advice);
+		groups.set(key, isShown ? [reason, ...others] : [...others, reason]);
 	}
 	return [...groups];
 }
@@ -263,20 +296,22 @@ function drawReasons([key, reasons]) {
 	const rest = lines.length > REASONS_SHOWN + 1 ? lines.splice(REASONS_SHOWN) : [];
 	const isOpen = [...document.querySelectorAll('details')].some(old => old.open && old.dataset.key === key);
 	const advice = reasons[0].advice;
-	const parts = (advice[0].toUpperCase() + advice.slice(1)).split(/'(mosaik [^']*)'/);
+	const parts = (advice[0].toUpperCase() + advice.slice(1)).split(COMMAND);
 
 	return html('li', {'data-key': key}, ...lines,
 		rest.length === 0 ? '' : html('details', {'data-key': key, ...(isOpen && {open: ''})},
 			html('summary', {}, `${rest.length} more`), ...rest),
-		html('p', {}, ...parts.map((part, index) => index % 2 ? html('code', {}, part) : part),
+		html('p', {'data-key': 'advice'}, ...parts.map((part, index) => index % 2 ? html('code', {}, part) : part),
 			reasons.some(reason => reason.advice !== advice) ? '. Do the same for the others.' : '.'));
 }
 
 /** @param {Status} status */
 function showVerdict(status) {
-	const reasons = [status.problems, status.notes].flatMap(groupReasons).map(drawReasons);
+	const groups = [status.problems, status.notes].flatMap(groupReasons);
+	const reasons = groups.map(drawReasons);
 	const totals = `No problem in ${count(status.nodes.length, 'node')} and ${count(status.stores.length, 'store')}.`;
 
+	shownAdvice = new Map(groups.map(([key, [first]]) => [key, first.advice]));
 	document.title = `${status.status} - mosaik`;
 	byId('summary').className = toneOf(status.status);
 	show('network', `network ${status.network}`);
@@ -289,6 +324,13 @@ function survives(store) {
 	if (store.survives === null || store.health === 'down')
 		return null;
 	return store.survives === 0 ? badge('no crash', 'warn') : count(store.survives, 'crash', 'crashes');
+}
+
+/** @param {Store} store */
+function votersUp(store) {
+	if (store.voters === null || store.up === null)
+		return null;
+	return `${store.up} of ${store.voters}${store.up < store.voters ? `, ${store.voters - store.up} down` : ''}`;
 }
 
 /** @param {Absent} absent */
@@ -318,7 +360,7 @@ function showStores(stores, absent) {
 	const rows = sorted.map(store => [
 		storeName(store.store, store.kind),
 		badge(store.health === 'weak' ? 'degraded' : store.health), survives(store),
-		store.voters === null ? null : `${store.up} of ${store.voters}`, store.leader, hostsCell(store.hosts), store.kind,
+		votersUp(store), store.leader, hostsCell(store.hosts), store.kind,
 		store.lag, byteSize(store.disk_bytes),
 	]);
 	const gone = absent.filter(store => !isNode(store)).map(store => [
@@ -384,8 +426,10 @@ function worstPeer(host) {
 function hostRow(host) {
 	const main = host.peers.find(peer => peer.role.includes('daemon')) || host.peers[0];
 	const free = Math.min(...host.peers.map(peer => typeof peer.free_bytes === 'number' ? peer.free_bytes : Infinity));
+	const faults = [...new Set(host.peers.map(peer => peer.state))].filter(state => state !== 'up');
 
-	return [nameCell(host.name), badge((worstPeer(host) || main).state), byteSize(free), main.address || null];
+	return [nameCell(host.name), badges((faults.length > 0 ? faults : ['up']).map(state => badge(state))), byteSize(free),
+		main.address || null];
 }
 
 /** @param {Host} host */
@@ -441,7 +485,76 @@ function showHosts() {
 		'No node answered.');
 }
 
+// ---- failed jobs and records ----
+
+/**
+ * The start of a member that holds data. Bytes that are not UTF-8 stay in base64.
+ * @param {Record<string, any>} line @param {string} name
+ */
+function dataOf(line, name) {
+	const value = name in line ? line[name] : `base64: ${line[`${name}_b64`]}`;
+	const text = typeof value === 'string' ? value : JSON.stringify(value);
+	const start = [...text.slice(0, 2 * CONTENT_SHOWN)].slice(0, CONTENT_SHOWN).join('');
+	return start.length < text.length ? `${start}…` : text;
+}
+
+/** @param {Record<string, any>} line a failed job or record @param {?number} attempts */
+function causeOf(line, attempts) {
+	const facts = [
+		attempts && count(attempts, 'attempt'), line.status && `status ${line.status}`, line.host && `on ${line.host}`,
+		line.failed_at && `at ${clock(line.failed_at)}`,
+	];
+	return [facts.filter(Boolean).join(', '), line.last_error].filter(Boolean).join(': ');
+}
+
+/** @param {Backlog} backlog @returns {Promise<FailedItem[]>} */
+async function readFailed(backlog) {
+	const name = encodeURIComponent(backlog.stream);
+
+	if (backlog.kind === 'queue') {
+		const jobs = await query(`v1/pqueue/${name}/ls`, {failed: true}, FAILED_SHOWN);
+		return jobs.map(job => ({name: dataOf(job, 'key'), cause: causeOf(job, job.try), content: dataOf(job, 'value')}));
+	}
+	const records = await query(`v1/stream/${name}/failed`, {as: backlog.group}, FAILED_SHOWN);
+
+	return Promise.all(records.map(async record => {
+		const [read] = await query(`v1/stream/${name}/read`, {from: record.offset, count: 1}, 1).catch(() => []);
+		const content = read && read.seq === record.offset ? dataOf(read, 'data') : null;
+		return {name: `offset ${record.offset}`, cause: causeOf(record, record.attempts), content};
+	}));
+}
+
+/**
+ * Requests the items of an open backlog whenever their number has changed.
+ * @param {Backlog} backlog @param {FailedList} list
+ */
+function refreshFailed(backlog, list) {
+	if (list.failed === backlog.failed)
+		return;
+	list.failed = backlog.failed;
+	readFailed(backlog).catch(asFailure).then(items => {
+		if (list.failed === backlog.failed)
+			list.items = items;
+		redrawBacklogs();
+	});
+}
+
+/** @param {FailedList} list */
+function drawFailed({failed, items}) {
+	if (items === null || items instanceof Error)
+		return html('div', {}, muted(items ? `They cannot be shown: ${items.message}` : 'Loading'));
+	return html('div', {}, html('dl', {}, ...items.map(item => html('div', {'data-key': item.name},
+		html('dt', {}, item.name), html('dd', {}, item.cause),
+		html('dd', {}, item.content === null ? muted('Its content is unavailable.') : html('pre', {}, item.content))))),
+	Number(failed) > items.length ? muted(`The first ${items.length} of ${Number(failed).toLocaleString('en')}.`) : '');
+}
+
 // ---- backlogs ----
+
+/** @param {Backlog} backlog */
+function backlogKey(backlog) {
+	return JSON.stringify([backlog.kind, backlog.stream, backlog.group]);
+}
 
 /**
  * Keeps the highest sample of each time slot, so that a page can stay open for months without losing a peak.
@@ -462,26 +575,16 @@ function downsample(samples) {
 }
 
 /**
- * The records that no worker or consumer has yet.
- * @param {Backlog} backlog
- */
-function waiting(backlog) {
-	return backlog.lag === null ? null : Math.max(0, backlog.lag - (backlog.in_flight || 0));
-}
-
-/**
- * Adds a sample to the history of a backlog, and returns that history.
+ * Adds a sample to the history of a backlog.
  * @param {Backlog} backlog with a known lag @param {number} time @param {number} previousTime of the preceding poll, or 0 if that failed
  */
 function addSample(backlog, time, previousTime) {
-	const key = JSON.stringify([backlog.kind, backlog.stream, backlog.group]);
+	const key = backlogKey(backlog);
 	const earlier = series.get(key) || [];
 	const afterGap = earlier.length === 0 || earlier[earlier.length - 1].time !== previousTime;
-	const sample = {time, lag: Number(waiting(backlog)), afterGap};
-	const samples = [...(earlier.length < SAMPLES_MAX ? earlier : downsample(earlier)), sample];
+	const sample = {time, lag: Number(backlog.ready), afterGap};
 
-	series.set(key, samples);
-	return samples;
+	series.set(key, [...(earlier.length < SAMPLES_MAX ? earlier : downsample(earlier)), sample]);
 }
 
 /** @param {Sample[]} samples at least one, oldest first */
@@ -516,37 +619,68 @@ function describeRate(samples) {
 	return rate === 0 ? 'steady' : rate < 0 && last.lag > 0 ? `${text}, empty in ${duration(last.lag / -rate)}` : text;
 }
 
-/** @param {Backlog} backlog */
-function backlogBadges(backlog) {
+/** @param {Backlog} backlog @param {boolean} canOpen */
+function failedBadge(backlog, canOpen) {
+	const text = count(Number(backlog.failed), 'failed', 'failed');
+	const key = backlogKey(backlog);
+
+	return canOpen ? html('button', {class: 'badge bad', value: key, 'aria-expanded': String(opened.has(key))}, text) : badge(text);
+}
+
+/** @param {Backlog} backlog @param {boolean} canOpen */
+function backlogBadges(backlog, canOpen) {
 	return [
 		backlog.lost ? badge(backlog.kind === 'file' ? count(backlog.lost, 'gap') : count(backlog.lost, 'lost', 'lost')) : [],
-		backlog.failed ? badge(count(backlog.failed, 'failed', 'failed')) : [],
+		backlog.failed ? failedBadge(backlog, canOpen) : [],
 		backlog.blocked ? badge(count(backlog.blocked, 'blocked key')) : [],
+		backlog.is_on_hold ? badge('on hold', 'warn') : [],
 		backlog.lag === null ? badge('unknown', 'warn') : [],
 		backlog.members === 0 ? badge(backlog.kind === 'group' ? 'no consumer' : 'stopped', backlog.lag ? 'warn' : 'note') : [],
 	].flat();
 }
 
-/** @param {Backlog[]} backlogs @param {number} previousTime see addSample */
-function showBacklogs(backlogs, previousTime) {
+/** @param {Backlog} backlog @param {boolean} canOpen only queues and replicated streams list their failures */
+function backlogRow(backlog, canOpen) {
+	const samples = backlog.lag === null ? [] : series.get(backlogKey(backlog)) || [];
+	const states = backlogBadges(backlog, canOpen);
+	const members = backlog.kind === 'group' ? count(Number(backlog.members), 'consumer') : null;
+	const list = opened.get(backlogKey(backlog));
+	/** @type {Row} */
+	const row = [
+		nameCell(backlog.stream, backlog.group === null ? '' : html('span', {class: 'muted'}, ` / ${backlog.group}`)),
+		states.length > 0 ? badges(states) : members,
+		...[backlog.ready, backlog.in_flight, backlog.delayed, backlog.failed].map(figure => figure && figure.toLocaleString('en')),
+		backlog.lag ? duration(backlog.oldest_s) : null,
+		describeRate(samples), backlog.kind === 'group' && backlog.group === null ? 'stream' : backlog.kind,
+		hostsCell(backlog.hosts), samples.length > 0 ? drawPlot(samples) : null,
+	];
+
+	if (list && backlog.failed) {
+		refreshFailed(backlog, list);
+		row.detail = drawFailed(list);
+	} else {
+		opened.delete(backlogKey(backlog));
+	}
+	return row;
+}
+
+/** @param {Status} status @param {number} previousTime see addSample */
+function showBacklogs(status, previousTime) {
 	/** @param {Backlog} backlog */
 	const rank = backlog => backlog.lost || backlog.failed ? 0 : backlog.lag === null ? 1 : backlog.oldest_s ? 2 : 3;
-	const rows = [...backlogs].sort((a, b) => rank(a) - rank(b) || byName(a.stream, b.stream)).map(backlog => {
-		const samples = backlog.lag === null ? [] : addSample(backlog, updatedAt, previousTime);
-		const badges = backlogBadges(backlog);
-		const members = backlog.kind === 'group' ? count(Number(backlog.members), 'consumer') : null;
+	const streams = new Set(status.stores.filter(store => store.kind === 'stream').map(store => store.store));
+	/** @param {Backlog} backlog */
+	const isReplicated = backlog => backlog.kind === 'group' && streams.has(backlog.stream);
+	// A replicated stream without groups has no backlog.
+	const backlogs = status.backlogs.filter(backlog => !isReplicated(backlog) || backlog.group !== null || backlog.lag === null)
+		.sort((a, b) => rank(a) - rank(b) || byName(a.stream, b.stream));
+	const headings = ['Name', 'State', 'Waiting', 'Running', 'Delayed', 'Failed', 'Oldest', 'Growth', 'Kind', 'Hosts', 'History'];
 
-		return [
-			nameCell(backlog.stream, backlog.group === null ? '' : html('span', {class: 'muted'}, ` / ${backlog.group}`)),
-			badges.length > 0 ? nameCell(...badges.flatMap(one => [one, ' '])) : members,
-			...[waiting(backlog), backlog.in_flight].map(figure => figure && figure.toLocaleString('en')),
-			backlog.lag ? duration(backlog.oldest_s) : null,
-			describeRate(samples), backlog.kind, samples.length > 0 ? drawPlot(samples) : null,
-		];
-	});
-
-	showTable('backlogs', ['Name', 'State', 'Waiting', 'Running', 'Oldest', 'Growth', 'Kind', 'History'], rows,
-		'No stream or queue is listed.');
+	backlogs.filter(backlog => backlog.lag !== null).forEach(backlog => addSample(backlog, updatedAt, previousTime));
+	redrawBacklogs = () => showTable('backlogs', headings,
+		backlogs.map(backlog => backlogRow(backlog, backlog.kind === 'queue' || isReplicated(backlog))),
+		'No queue or consumer group is listed.');
+	redrawBacklogs();
 }
 
 // ---- polling ----
@@ -572,7 +706,7 @@ function showStatus(answer) {
 	updatePeers(status);
 	showStores(status.stores, status.absent);
 	showHosts();
-	showBacklogs(status.backlogs, previousTime);
+	showBacklogs(status, previousTime);
 	show('updated', `Updated ${clock(updatedAt)}`);
 	byId('stale').hidden = true;
 	byId('data').hidden = false;
@@ -580,46 +714,85 @@ function showStatus(answer) {
 
 /**
  * Shows the form, and resolves when the user has submitted a token.
- * @param {?string} refused the token that the gateway refused, if any
+ * @param {?string} refused the token that the gateway refused, if any @param {?string} reason
  */
-async function askForToken(refused) {
+async function askForToken(refused, reason) {
 	if (refused !== sessionStorage.getItem(TOKEN_KEY))
 		return;
 	document.title = 'token needed - mosaik';
 	show('updated');
-	show('login-error', refused ? 'The gateway refused the token.' : '');
+	show('login-error', refused ? `The gateway refused the token${reason ? `: ${reason}` : ''}.` : '');
 	byId('data').hidden = byId('stale').hidden = true;
 	byId('login').hidden = false;
 	byId('token').focus();
 	await new Promise(resolve => byId('login').addEventListener('submit', resolve, {once: true}));
 }
 
-/**
- * Returns the JSON lines of a route. Throws a Failure, or a SyntaxError for an answer that is not JSON.
- * @param {string} route @returns {Promise<any[]>}
- */
-async function get(route) {
-	const token = sessionStorage.getItem(TOKEN_KEY);
+/** @param {string} route @param {?string} token @param {Record<string, string>} headers */
+function send(route, token, headers) {
 	const timeout = new AbortController();
+
 	setTimeout(() => timeout.abort(), TIMEOUT_MS);
-	const response = await fetch(route, {
-		headers: token ? {Authorization: `Bearer ${token}`} : {}, cache: 'no-store', signal: timeout.signal,
+	return fetch(route, {
+		headers: token ? {...headers, Authorization: `Bearer ${token}`} : headers, cache: 'no-store', signal: timeout.signal,
 	}).catch(() => {
 		throw new Failure('the gateway does not answer');
 	});
+}
+
+/** @param {Response} response an error @returns {Promise<?string>} */
+async function detailOf(response) {
+	const problem = await response.json().catch(() => ({}));
+	return problem.detail ? problem.detail.replace(/^mosaik-\w+: /, '') : null;
+}
+
+/**
+ * Returns the first JSON lines, and reads no further. Throws a Failure, or a SyntaxError for an answer that is not JSON.
+ * @param {Response} response @param {number} max @returns {Promise<any[]>}
+ */
+async function readLines(response, max) {
+	if (!response.ok || !response.body)
+		throw new Failure(await detailOf(response) || `HTTP status ${response.status}`);
+	const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+	let text = '';
+
+	for (let lines = 0; lines < max;) {
+		const {done, value} = await reader.read().catch(() => {
+			throw new Failure('the answer of the gateway was cut off');
+		});
+		if (done)
+			break;
+		text += value;
+		lines += value.split('\n').length - 1;
+	}
+	reader.cancel().catch(() => {});
+	return text.split('\n').filter(Boolean).slice(0, max).map(line => JSON.parse(line));
+}
+
+/** @param {string} route @returns {Promise<any[]>} as readLines; it asks for another token until one is accepted */
+async function get(route) {
+	const token = sessionStorage.getItem(TOKEN_KEY);
+	const response = await send(route, token, {});
 
 	if (response.status === 401 || (token && TOKEN_REFUSALS.includes(response.status))) {
-		await askForToken(token);
+		await askForToken(token, response.status === 403 ? await detailOf(response) : null);
 		return get(route);
 	}
-	if (!response.ok) {
-		const problem = await response.json().catch(() => ({}));
-		throw new Failure(problem.detail ? problem.detail.replace(/^mosaik-\w+: /, '') : `HTTP status ${response.status}`);
-	}
-	const text = await response.text().catch(() => {
-		throw new Failure('the answer of the gateway was cut off');
-	});
-	return text.split('\n').filter(Boolean).map(line => JSON.parse(line));
+	return readLines(response, Infinity);
+}
+
+/**
+ * The gateway accepts no POST from a browser, so the request travels in a header, which must be ASCII.
+ * @param {string} route one that only reads @param {object} request @param {number} max see readLines
+ */
+async function query(route, request, max) {
+	const json = JSON.stringify(request).replace(/[^ -~]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+	const lines = await readLines(await send(route, sessionStorage.getItem(TOKEN_KEY), {'Mosaik-Read': json}), max);
+	const problem = lines.find(line => 'error' in line && 'detail' in line); // a list can fail after its first line
+
+	if (problem)
+		throw new Failure(problem.detail);
+	return lines;
 }
 
 /**
@@ -648,6 +821,14 @@ byId('login').addEventListener('submit', event => {
 	input.value = '';
 	byId('login').hidden = true;
 	show('updated', 'Loading');
+});
+
+byId('backlogs').addEventListener('click', ({target}) => {
+	if (!(target instanceof HTMLButtonElement))
+		return;
+	if (!opened.delete(target.value))
+		opened.set(target.value, {failed: null, items: null});
+	redrawBacklogs();
 });
 
 byId('filter').addEventListener('input', () => tables.forEach(draw => draw()));

@@ -7,22 +7,23 @@
 #include "core/base/minmax.h"
 
 enum { GROUP, OFFSET, BACKLOG, FAILED, MEMBERS, LOST, BLOCKED, ORDER, FIELD, ATTEMPTS, BACKOFF, DELAYED, ON_HOLD };
-enum { RECORD_ATTEMPTS = OFFSET + 1, RECORD_STATUS, RECORD_ERROR, RECORD_READY_AT };
+enum { RECORD_ATTEMPTS = OFFSET + 1, RECORD_STATUS, RECORD_READY_AT, RECORD_FAILED_AT, RECORD_HOST, RECORD_ERROR };
 
 const struct column group_rows_columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"backlog", COLUMN_NUMBER},
 	{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {"lost", COLUMN_EXTRA_NUMBER}, {"blocked", COLUMN_EXTRA_NUMBER},
 	{"order", COLUMN_EXTRA_TEXT}, {"field", COLUMN_EXTRA_TEXT}, {"attempts", COLUMN_EXTRA_NUMBER},
 	{"backoff", COLUMN_EXTRA_TEXT}, {"delayed", COLUMN_EXTRA_NUMBER}, {"on_hold", COLUMN_EXTRA_YES_NO}, {.name = NULL}};
 
-void group_rows_record_columns(bool is_delayed, bool has_key, struct column out[RECORD_ROW_COLUMNS])
+void group_rows_record_columns(bool is_delayed, enum record_row_end end, struct column out[RECORD_ROW_COLUMNS])
 {
 	const struct column columns[RECORD_ROW_COLUMNS] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER},
-		{"attempts", COLUMN_NUMBER}, {"status", COLUMN_NUMBER}, {"last_error", COLUMN_DETAIL_TEXT},
-		{"ready_at", is_delayed ? COLUMN_EXTRA_NUMBER : COLUMN_DETAIL_NUMBER}, {"key", COLUMN_EXTRA_TEXT}};
+		{"attempts", COLUMN_NUMBER}, {"status", COLUMN_NUMBER},
+		{"ready_at", is_delayed ? COLUMN_EXTRA_NUMBER : COLUMN_DETAIL_NUMBER}, {"failed_at", COLUMN_EXTRA_NUMBER},
+		{"host", COLUMN_EXTRA_TEXT}, {"last_error", COLUMN_EXTRA_TEXT}, {"key", COLUMN_EXTRA_TEXT},
+		{"data", COLUMN_TEXT}};
 
 	memcpy(out, columns, sizeof columns);
-	if (!has_key)
-		out[RECORD_ROW_KEY].name = NULL;
+	out[RECORD_ROW_KEY + end].name = NULL;
 }
 
 void group_rows_put(const struct consumer_admin *admin, struct listing *listing)
@@ -56,15 +57,19 @@ bool group_rows_fill_record(const struct consumer_admin *admin, const struct che
 {
 	if (record->state != (is_delayed ? CHECKPOINT_WAITING : CHECKPOINT_FAILED) || record->offset < admin->info.first)
 		return false;
-	struct bytes error = failure_texts_get(admin->group.errors, record->offset);
+	struct failure_cause cause = failure_texts_get(admin->group.errors, record->offset);
 
 	listing_name(listing, GROUP, &admin->stored.name, admin->group.label);
 	listing_number(listing, OFFSET, record->offset);
 	listing_number(listing, RECORD_ATTEMPTS, record->attempts);
 	if (record->status != 0)
 		listing_number(listing, RECORD_STATUS, record->status);
-	if (error.size > 0)
-		listing_text(listing, RECORD_ERROR, error);
+	if (cause.text.size > 0)
+		listing_text(listing, RECORD_ERROR, cause.text);
+	if (cause.time > 0)
+		listing_number(listing, RECORD_FAILED_AT, (uint64_t)cause.time);
+	if (cause.host.size > 0)
+		listing_text(listing, RECORD_HOST, cause.host);
 	if (is_delayed)
 		listing_number(listing, RECORD_READY_AT, record->due);
 	return true;

@@ -5,12 +5,16 @@
 #include "client/group/consumer_admin.h"
 #include "program/stdio/listing.h"
 
-#define RECORD_ROW_KEY 6 /* the index of that column */
-#define RECORD_ROW_COLUMNS 8 /* with the end of the table */
+#define RECORD_ROW_KEY 8 /* the indexes of those columns */
+#define RECORD_ROW_DATA 9
+#define RECORD_ROW_COLUMNS 11 /* with the end of the table */
+
+/* The last column of a listing of records. The caller must read a record to fill in these two. */
+enum record_row_end { ROW_ENDS_WITH_CAUSE, ROW_ENDS_WITH_KEY, ROW_ENDS_WITH_DATA };
 
 extern const struct column group_rows_columns[];
-/* The columns of failed or delayed records. The caller must read a record to fill in its key. */
-void group_rows_record_columns(bool is_delayed, bool has_key, struct column out[RECORD_ROW_COLUMNS]);
+/* The columns of failed or delayed records. */
+void group_rows_record_columns(bool is_delayed, enum record_row_end end, struct column out[RECORD_ROW_COLUMNS]);
 
 /* These two describe admin->group. */
 void group_rows_put(const struct consumer_admin *admin, struct listing *listing);

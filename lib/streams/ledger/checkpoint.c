@@ -147,22 +147,22 @@ const struct checkpoint_record *checkpoint_records_find(const struct checkpoint_
 				  : NULL;
 }
 
-static bool is_failed(const void *self, uint64_t offset)
+static bool is_current(const void *self, uint64_t offset, bool is_retried)
 {
 	const struct checkpoint_record *record = checkpoint_records_find(self, offset);
 
-	return record != NULL && record->state == CHECKPOINT_FAILED;
+	return record != NULL && (is_retried || record->state == CHECKPOINT_FAILED);
 }
 
 void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct buffer *out)
 {
-	failure_texts_select(checkpoint->errors, is_failed, &checkpoint->records, out);
+	failure_texts_select(checkpoint->errors, is_current, &checkpoint->records, out);
 }
 
 /* The oldest format that can hold it. */
 static enum format format_for(const struct group_checkpoint *checkpoint, struct bytes errors)
 {
-	if (checkpoint->hosts.size > 0)
+	if (checkpoint->hosts.size > 0 || failure_texts_have_times(errors))
 		return FORMAT_WITH_HOSTS;
 	for (size_t i = 0; i < checkpoint->records.count; i++)
 		if (checkpoint->records.record[i].shared > 0)

@@ -52,7 +52,7 @@ struct checkpoint_records {
 /* The fields are those of struct account. The bytes are borrowed, and may be empty. */
 struct group_checkpoint {
 	struct bytes label, criteria, lessees;
-	struct bytes errors; /* see failure_texts.h; only those of failed records are encoded */
+	struct bytes errors; /* see failure_texts.h; those of finished or requeued records are not encoded */
 	struct bytes receipts; /* of the latest operations, so that a resent one is not repeated; opaque here */
 	struct bytes hosts; /* of the lessees; see member_hosts.h */
 	struct group_mode mode;

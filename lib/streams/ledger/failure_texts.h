@@ -1,22 +1,37 @@
 /*
- * failure_texts.h - `last_error` of the newest failed records of a consumer group.
+ * failure_texts.h - the causes of the newest failures of a consumer group.
  *
- * The list is a byte string, the oldest failure first: offset [8], size [2], text. Its numbers are big-endian.
+ * The list is a byte string, the oldest failure first. Its numbers are big-endian. An item has one of two forms:
+ *
+ *      offset [8], size [2], text
+ *      offset [8], size + 0x8000 [2], is retried [1], time [8], size of the host [1], host, text       needs version 0.9
  */
 #ifndef LEDGER_FAILURE_TEXTS_H
 #define LEDGER_FAILURE_TEXTS_H
 
 #include "core/base/bytes.h"
+#include "core/base/time.h"
 
 #define FAILURE_TEXTS_MAX 256 /* with CHECKPOINT_RECORDS_MAX, keeps a checkpoint below the size limit of a command */
 
-bool failure_texts_are_valid(struct bytes list);
-struct bytes failure_texts_get(struct bytes list, uint64_t offset); /* borrows from the list; empty: none */
-/* Replaces the record's text, and evicts the oldest from a full list. text: copied, up to WORK_ERROR_MAX; empty: none. */
-void failure_texts_set(struct buffer *list, uint64_t offset, struct bytes text);
+struct failure_cause { /* its bytes are borrowed, and may be empty */
+	struct bytes text; /* `last_error` */
+	msec time; /* since 1970; 0: unknown, and the rest is unset */
+	struct bytes host; /* of the member; at most ENTRY_HOST_MAX bytes */
+	bool is_retried; /* the record has attempts left */
+};
 
-typedef bool failure_test(const void *self, uint64_t offset);
-/* Appends the texts of the records that pass the test to *out. */
-void failure_texts_select(struct bytes list, failure_test *is_failed, const void *self, struct buffer *out);
+bool failure_texts_are_valid(struct bytes list);
+bool failure_texts_have_times(struct bytes list); /* an item has the second form */
+struct failure_cause failure_texts_get(struct bytes list, uint64_t offset); /* borrows from the list; zeroed: none */
+/*
+ * Replaces the record's cause; a zeroed one removes it. Its text is copied up to WORK_ERROR_MAX. A full list evicts its oldest
+ * retried record. If it has none, it evicts its oldest item, but not for a retried record.
+ */
+void failure_texts_set(struct buffer *list, uint64_t offset, struct failure_cause cause);
+
+typedef bool failure_test(const void *self, uint64_t offset, bool is_retried);
+/* Appends the items that pass the test to *out. */
+void failure_texts_select(struct bytes list, failure_test *is_current, const void *self, struct buffer *out);
 
 #endif

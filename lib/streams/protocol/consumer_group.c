@@ -316,6 +316,9 @@ void crew_connect(struct crew *crew)
 		list_move(&crew->producer->crews, &crew->place);
 		crew->producer->absent_count--;
 	}
+	if (crew->scan.has_unsent)
+		(void)crew_note_edit(crew); /* its open records are not reserved yet */
+	crew->scan.has_unsent = false;
 	crew->account->presence = PRESENCE_CONNECTED;
 	crew_note_cursor(crew);
 }

@@ -110,7 +110,8 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 		insert_by_offset(record->is_suspect ? &crew->suspects : &crew->ready, record);
 }
 
-msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, const struct member_failure *failed)
+msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, const struct member_failure *failed,
+	struct bytes host)
 {
 	struct retry_policy policy = crew_policy(crew);
 	struct work_failure failure = failed->failure;
@@ -133,6 +134,8 @@ msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, c
 	}
 	struct retry_decision decision = retry_decide(&policy, record->attempts, &failure);
 
+	crew_note_cause(crew, now, record->offset,
+		(struct failure_cause){failure.error, .host = host, .is_retried = decision.verdict == RETRY_LATER});
 	if (decision.verdict == RETRY_LATER) {
 		/* The records of a batch return together, or they would not form its halves. */
 		if (crew->producer->options.is_leader && failure.delay == MSEC_NEVER && failed->scope == FAILED_ALONE)
@@ -140,15 +143,13 @@ msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, c
 		crew_delay(crew, now, record, decision.delay);
 		return now + decision.delay;
 	}
-	if (crew->producer->options.is_leader)
-		failure_texts_set(&crew->commit.errors, record->offset, failure.error);
 	give_up(crew, record);
 	return 0;
 }
 
 static void fail(struct subscription *worker, msec now, struct open_record *record, const struct member_failure *failed)
 {
-	worker->retry_due = crew_fail_record(worker->crew, now, record, failed);
+	worker->retry_due = crew_fail_record(worker->crew, now, record, failed, crew_member_host(worker));
 }
 
 /* A failure about which the member has sent no details. */

@@ -33,6 +33,17 @@ static msec wall_of(const struct crew *crew, msec now)
 	return wall != MSEC_NEVER ? wall : now;
 }
 
+void crew_note_cause(struct crew *crew, msec now, uint64_t offset, struct failure_cause cause)
+{
+	if (!crew->producer->options.is_leader)
+		return;
+	if (crew->producer->storable & SKILL_V0_9)
+		cause.time = msec_max(wall_of(crew, now), 1);
+	else
+		cause = (struct failure_cause){.text = cause.is_retried ? bytes_of(NULL, 0) : cause.text};
+	failure_texts_set(&crew->commit.errors, offset, cause);
+}
+
 void crew_delay(struct crew *crew, msec now, struct open_record *record, msec delay)
 {
 	record->due_date = wall_of(crew, now) + delay;

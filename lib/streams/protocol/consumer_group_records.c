@@ -6,9 +6,11 @@
  */
 #include "streams/protocol/streams_internal.h"
 
+#include "core/base/minmax.h"
 #include "core/wire/limits.h"
 
 #define OPEN_BYTES_MAX (256u * MIB) /* per group; at this limit, its cursor stops advancing */
+#define SCAN_OPEN_MAX 1024 /* keeps the checkpoints of a group without members small */
 #define PRELOAD_MIN (32u * KIB) /* of dropped copies are loaded from one page, whatever the pool has left */
 
 static void request_read(struct crew *crew, uint64_t offset)
@@ -146,6 +148,99 @@ struct open_record *crew_open_next(struct crew *crew, msec now)
 struct open_record *crew_next_record(struct crew *crew, msec now)
 {
 	return list_is_empty(&crew->ready) ? crew_open_next(crew, now) : crew_record_of(crew->ready.next);
+}
+
+/* ---- a group of a work queue that has no members ---- */
+
+/*
+ * The stream deletes a record once every group has finished it, so such a group must pass the records that its filter excludes.
+ * It opens the selected records before an excluded one, without their copies. At SCAN_OPEN_MAX of them, it stops.
+ */
+static bool may_scan(const struct crew *crew)
+{
+	return crew->producer->options.requires_groups && crew->account->criteria != NULL && crew_attendance(crew) == 0 &&
+		crew->commit.rewound_from == 0;
+}
+
+static bool has_more_to_scan(struct crew *crew)
+{
+	struct range *selected = &crew->scan.selected;
+	const struct account *account = crew->account;
+	uint64_t most = leader_memory_is_short(crew->producer->memory) ? CREW_RECORDS_MIN : SCAN_OPEN_MAX;
+
+	if (account->cursor < selected->first || account->cursor > selected->end) {
+		*selected = (struct range){account->cursor, account->cursor};
+		crew->scan.awaits_read = false;
+	}
+	return selected->end < crew->producer->next &&
+		selected->end - account->cursor <= u64_min(crew_headroom(crew), u64_less(most, account->open_count));
+}
+
+static void pass_excluded(struct crew *crew, uint64_t offset)
+{
+	struct account *account = crew->account;
+	struct crew_scan *scan = &crew->scan;
+
+	scan->unsent_from = scan->has_unsent ? u64_min(scan->unsent_from, account->cursor) : account->cursor;
+	scan->has_unsent = scan->has_moved = true;
+	for (; account->cursor < offset; account->cursor++)
+		list_append(&crew->unloaded, &account_open(account, account->cursor, bytes_of(NULL, 0))->queue);
+	scan->selected.first = ++account->cursor;
+}
+
+/* records: at scan.selected.end; taken. Returns the number of bytes that were scanned. */
+static size_t scan_records(struct crew *crew, struct record_cursor records)
+{
+	uint64_t cursor = crew->account->cursor;
+	size_t size = 0;
+
+	for (; !record_cursor_is_empty(&records) && has_more_to_scan(crew); record_cursor_advance(&records, 1)) {
+		struct bytes encoded, record = record_cursor_peek(&records, &encoded);
+
+		crew->scan.selected.end++;
+		if (!criteria_match(crew->account->criteria, record))
+			pass_excluded(crew, records.offset);
+		size += encoded.size;
+	}
+	record_cursor_fini(&records);
+	crew->scan.awaits_read = false;
+	if (crew->account->cursor != cursor) {
+		record_cursor_fini(&crew->fresh);
+		crew_note_cursor(crew);
+	}
+	return size;
+}
+
+bool crew_scan(struct crew *crew)
+{
+	struct producer *producer = crew->producer;
+	size_t size = 0;
+
+	while (may_scan(crew) && has_more_to_scan(crew)) {
+		uint64_t offset = crew->scan.selected.end;
+
+		if (size >= FILTERED_PER_TURN)
+			return false;
+		if (offset < backlog_first(&producer->backlog, producer->next)) {
+			if (!crew->scan.awaits_read)
+				producer_want(producer, offset);
+			crew->scan.awaits_read = true;
+			return true;
+		}
+		size += scan_records(crew, backlog_cursor(&producer->backlog, offset));
+	}
+	crew->scan.awaits_read = false;
+	return true;
+}
+
+void crews_supply_scans(struct producer *producer, const struct record_cursor *part)
+{
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		const struct range *selected = &crew->scan.selected;
+
+		if (may_scan(crew) && has_more_to_scan(crew) && selected->end >= part->offset && selected->end < part->end)
+			(void)scan_records(crew, record_cursor_share(part, selected->end));
+	}
 }
 
 /* ---- expired and unreadable records ---- */

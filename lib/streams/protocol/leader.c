@@ -233,6 +233,9 @@ enum read_demand leader_read_demand(const struct producer *producer, uint64_t of
 	LIST_EACH (node, &producer->crews)
 		if (crew_of(node)->asks && crew_of(node)->wanted == offset)
 			demand = add_demand(demand, crew_of(node)->account->criteria);
+	for (const struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		if (crew->scan.awaits_read && crew->scan.selected.end == offset)
+			demand = add_demand(demand, crew->account->criteria);
 	return demand;
 }
 

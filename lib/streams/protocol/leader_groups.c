@@ -173,6 +173,9 @@ static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 	commit->next_edits = commit->edits;
 	commit->next_requests = commit->requests;
 	commit->next_horizon = crew->account->cursor + reservation(crew);
+	if (crew->scan.has_unsent)
+		commit->next_horizon = u64_min(commit->next_horizon, crew->scan.unsent_from);
+	crew->scan.has_moved = false;
 	commit->horizon = u64_min(commit->horizon, commit->next_horizon);
 	commit->cursor = crew->account->cursor;
 	commit->members = crew_attendance(crew);
@@ -213,6 +216,10 @@ msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink
 
 		if (crew_attendance(crew) == 0)
 			crew_leases_expire(crew, now);
+		if (!crew_scan(crew))
+			due = msec_min(due, now + 1);
+		if (crew->scan.has_moved && !is_in_flight(crew))
+			commit->due = msec_min(commit->due, commit->encoded_at + CHECKPOINT_EVERY);
 		while (!is_in_flight(crew) && needs_checkpoint(crew, now))
 			take_checkpoint(crew, now, out);
 		if (is_in_flight(crew) && now >= commit->due) {
@@ -279,6 +286,21 @@ static void restore_record(struct account *account, const struct checkpoint_reco
 	account_set_block(account, record, stored->state == CHECKPOINT_FAILED ? BLOCK_ACTIVE : BLOCK_NONE);
 }
 
+/* A scan opens records that no member has seen; see crew_scan. */
+static void restore_unsent(struct crew *crew)
+{
+	struct account *account = crew->account;
+
+	LIST_EACH_OF (struct open_record, record, place, &account->open) {
+		if (account->criteria == NULL || record->offset < account->exposed || record->holder != 0 ||
+			record->attempts > 0)
+			continue;
+		record->is_marked = record->is_suspect;
+		crew->scan.has_unsent = crew_attendance(crew) == 0;
+		crew->scan.unsent_from = account->exposed;
+	}
+}
+
 static struct crew *restore(struct producer *producer, msec now, const struct id *name,
 	const struct group_checkpoint *checkpoint)
 {
@@ -307,6 +329,7 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	account->failed = failed.count;
 	struct crew *crew = crew_restore(producer, now, account);
 	crew->commit.failed = failed;
+	restore_unsent(crew);
 	if (checkpoint->members > 0 && checkpoint->lessees.size == 0 && checkpoint->receipts.size == 0 &&
 		!crew_is_ordered(crew))
 		crew->commit.unlisted_until = now + MEMBER_LEASE_EXPIRY;

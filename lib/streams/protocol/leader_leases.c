@@ -108,7 +108,7 @@ static void fail_lease(struct crew *crew, msec now, struct record_lease *lease, 
 
 	record->is_suspect = false;
 	record->status = failure->status > 0 ? (uint8_t)failure->status : 0;
-	(void)crew_fail_record(crew, now, record, &failed);
+	(void)crew_fail_record(crew, now, record, &failed, bytes_of(NULL, 0));
 }
 
 static void release_lease(struct crew *crew, msec now, struct record_lease *lease, msec delay)
@@ -118,7 +118,7 @@ static void release_lease(struct crew *crew, msec now, struct record_lease *leas
 	if (delay == 0 || delay == MSEC_NEVER)
 		return_lease(crew, lease);
 	else
-		(void)crew_fail_record(crew, now, end_lease(crew, lease), &postponed);
+		(void)crew_fail_record(crew, now, end_lease(crew, lease), &postponed, bytes_of(NULL, 0));
 }
 
 /* H8. Holders of one identity differ only in their ttl, which is in the lowest bits. */

@@ -205,6 +205,8 @@ static void serve(struct producer *producer, msec now, const struct record_curso
 		if (crew_attendance(crew) > 0)
 			crew_feed(crew, now, out);
 	}
+	if (part != NULL && producer->options.requires_groups)
+		crews_supply_scans(producer, part);
 }
 
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out)

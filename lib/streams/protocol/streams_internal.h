@@ -573,7 +573,17 @@ struct crew_callers {
 	bool needs_feed;
 };
 
+/* The search of a work queue's group without members for records that its filter excludes; see consumer_group_records.c. */
+struct crew_scan {
+	struct range selected;                 /* the filter selects all of these records */
+	bool awaits_read;                      /* of selected.end */
+	bool has_moved;                        /* the cursor, since the last checkpoint was taken */
+	bool has_unsent;                       /* no record has been delivered from the next offset on, though some are open */
+	uint64_t unsent_from;
+};
+
 struct crew {
+	struct crew_scan scan;                 /* only with options.is_leader */
 	struct crew_callers callers;           /* only with options.is_leader */
 	struct crew_commit commit;             /* only with options.is_leader */
 	struct memory_claim fixed_claim, records_claim;
@@ -709,6 +719,9 @@ size_t crew_headroom(const struct crew *crew);                 /* the number of 
 bool crew_is_at_limit(const struct crew *crew);                /* of open records */
 /* part: what the owner read, or NULL if the records in `range` are unreadable. */
 void crew_supply(struct crew *crew, const struct record_cursor *part, struct range range);
+/* Moves a group without members past the records that its filter excludes. Returns false if it must continue in the next turn. */
+bool crew_scan(struct crew *crew);
+void crews_supply_scans(struct producer *producer, const struct record_cursor *part);
 void crews_expire(struct producer *producer);                  /* moves groups past records that are no longer retained */
 void crews_report_expired(struct producer *producer);          /* those that crews_expire has not reported yet */
 
@@ -717,7 +730,8 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out);               /
 void crews_feed(struct producer *producer, msec now, struct outbox *out);
 void crew_make_ready(struct crew *crew, struct open_record *record);           /* unless it waits, or has failed for good */
 /* Counts a failed attempt of a record that is no longer held, and may free it. Returns when it is retried; 0: never. */
-msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, const struct member_failure *failed);
+msec crew_fail_record(struct crew *crew, msec now, struct open_record *record, const struct member_failure *failed,
+	struct bytes host);
 bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done); /* false: it does not hold that record */
 bool crew_hear_failure(struct subscription *worker, msec now, const struct stream_message *failed); /* false: likewise */
 bool crew_answer(const struct subscription *worker, const struct stream_message *answer); /* false: as crew_hear */
@@ -743,6 +757,8 @@ static inline bool crew_has_spare_memory(const struct crew *crew)
 /* consumer_group_failures.c */
 struct retry_policy crew_policy(const struct crew *crew);      /* without unset parts */
 uint64_t crew_run_limit(const struct crew *crew, const struct open_record *record); /* see attempt_limit */
+/* At a leader, for `stream failed`. cause: its time is set here. */
+void crew_note_cause(struct crew *crew, msec now, uint64_t offset, struct failure_cause cause);
 void crew_delay(struct crew *crew, msec now, struct open_record *record, msec delay); /* its next attempt */
 void crew_restore_delay(struct crew *crew, msec now, struct open_record *record); /* from its due_date */
 void crew_wake(struct crew *crew, msec now);                   /* makes the waiting records ready that are due */

@@ -799,7 +799,7 @@ static void a_rejection_fails_at_once_unless_the_record_ran_in_a_batch(void **st
 	struct checkpoint_record last = checkpoint.records.record[9];
 
 	assert_true(last.state == CHECKPOINT_FAILED && last.attempts == 2 && last.status == 65);
-	assert_true(bytes_equal(failure_texts_get(checkpoint.errors, 9), failed.failure.error));
+	assert_true(bytes_equal(failure_texts_get(checkpoint.errors, 9).text, failed.failure.error));
 	checkpoint_records_fini(&checkpoint.records);
 }
 

@@ -62,10 +62,10 @@ static void only_the_new_fields_need_the_end_of_the_upgrade(void **state)
 	assert_int_equal(needs_of(&(struct group_checkpoint){.mode.retry.attempts = RETRY_UNLIMITED}), SKILL_GATE);
 	assert_true(needs_of(&(struct group_checkpoint){.mode.retry.backoff = {1, 1}}) & SKILL_V0_8);
 	assert_true(needs_of(&(struct group_checkpoint){.is_on_hold = true}) & SKILL_V0_8);
-	failure_texts_set(&errors, 4, bytes_of_text("of a record that is retried"));
+	failure_texts_set(&errors, 4, (struct failure_cause){.text = bytes_of_text("of a record that is retried")});
 	checkpoint.errors = buffer_bytes(&errors);
 	assert_int_equal(needs_of(&checkpoint), 0);
-	failure_texts_set(&errors, 6, bytes_of_text("of a failed record"));
+	failure_texts_set(&errors, 6, (struct failure_cause){.text = bytes_of_text("of a failed record")});
 	checkpoint.errors = buffer_bytes(&errors);
 	assert_true(needs_of(&checkpoint) & SKILL_V0_8);
 	checkpoint.errors = bytes_of(NULL, 0);
@@ -88,7 +88,7 @@ static void format_3_is_read_and_written_unchanged(void **state)
 	(void)state;
 	assert_int_equal(checkpoint_decode(bytes_of(stored, sizeof stored - 1), &read), OK);
 	assert_true(read.is_on_hold && read.mode.retry.attempts == 20 && read.mode.retry.backoff.last == 60000);
-	assert_true(bytes_equal(failure_texts_get(read.errors, 2), bytes_of_text("no")));
+	assert_true(bytes_equal(failure_texts_get(read.errors, 2).text, bytes_of_text("no")));
 	assert_int_equal(read.records.record[2].due, 1700000000000);
 	struct checkpoint_summary summary = checkpoint_summarize(&read, 0, 8);
 
@@ -133,15 +133,15 @@ static void the_largest_checkpoint_fits_a_command_and_keeps_the_newest_errors(vo
 		checkpoint_records_add(&checkpoint.records,
 			(struct checkpoint_record){n << 40, {UINT64_MAX}, UINT32_MAX, UINT8_MAX, CHECKPOINT_FAILED});
 	for (uint64_t n = last - FAILURE_TEXTS_MAX; n <= last; n++)
-		failure_texts_set(&errors, n << 40, bytes_of(filler, WORK_ERROR_MAX + 1));
+		failure_texts_set(&errors, n << 40, (struct failure_cause){.text = bytes_of(filler, WORK_ERROR_MAX + 1)});
 	checkpoint.errors = buffer_bytes(&errors);
 	assert_true(failure_texts_are_valid(checkpoint.errors));
-	assert_int_equal(failure_texts_get(checkpoint.errors, (last - FAILURE_TEXTS_MAX) << 40).size, 0);
-	assert_int_equal(failure_texts_get(checkpoint.errors, (last - FAILURE_TEXTS_MAX + 1) << 40).size, WORK_ERROR_MAX);
+	assert_int_equal(failure_texts_get(checkpoint.errors, (last - FAILURE_TEXTS_MAX) << 40).text.size, 0);
+	assert_int_equal(failure_texts_get(checkpoint.errors, (last - FAILURE_TEXTS_MAX + 1) << 40).text.size, WORK_ERROR_MAX);
 	checkpoint_encode(&checkpoint, &stored);
 	assert_in_range(stored.size, 1, STREAM_CHECKPOINT_MAX - KIB);
-	failure_texts_set(&errors, last << 40, bytes_of(NULL, 0));
-	assert_int_equal(failure_texts_get(buffer_bytes(&errors), last << 40).size, 0);
+	failure_texts_set(&errors, last << 40, (struct failure_cause){.text = bytes_of(NULL, 0)});
+	assert_int_equal(failure_texts_get(buffer_bytes(&errors), last << 40).text.size, 0);
 	checkpoint_records_fini(&checkpoint.records);
 	buffer_fini(&errors);
 	buffer_fini(&stored);

@@ -465,7 +465,7 @@ static void failures_halve_the_batch_and_only_one_lease_is_rejected(void **state
 	assert_int_equal(checkpoint_decode(buffer_bytes(&stage->committed), &checkpoint), OK);
 	assert_int_equal(checkpoint.records.record[0].state, CHECKPOINT_FAILED);
 	assert_int_equal(checkpoint.records.record[0].status, 65);
-	assert_true(bytes_equal(failure_texts_get(checkpoint.errors, 0), bytes_of_text("bad")));
+	assert_true(bytes_equal(failure_texts_get(checkpoint.errors, 0).text, bytes_of_text("bad")));
 	checkpoint_records_fini(&checkpoint.records);
 	send_leases(stage, (struct stream_lease_request){STREAM_LEASE_FAIL, .failure = {.delay = 3000}}, claim(stage, 8), 4);
 	run(stage, 2999);

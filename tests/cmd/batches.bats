@@ -89,17 +89,43 @@ has_failed() { [ "$(failed | jq -c "$1" | tr -d '\n')" = "$2" ]; } # FILTER RESU
 	for_kinds starts stream queue
 }
 
-@test "each attempt halves a failed batch, and the bad record fails alone" {
+@test "each failure halves a batch, and only a run alone counts as an attempt" {
 	isolates() {
 		offer 1 2 3 4 5 bad 7 8
 		background "${worker[@]}" --batch 8 --batch-wait 1h --attempts 3 -- sh ../step 2>err
 		eventually has_failed .status 3
 		eventually has_lines 7 loaded
-		[ "$(cat sizes)" = $'8\n4\n4\n1\n1\n1\n1' ]
+		[ "$(cat sizes)" = $'8\n4\n4\n2\n2\n1\n1\n1\n1' ]
 		if grep -q 'slows down' err; then false; fi
 	}
 	echo 'cat >rows; wc -l <rows >>sizes; grep -q bad rows && exit 3; cat rows >>loaded' >step
 	for_kinds isolates stream queue
+}
+
+@test "a persistent reply postpones its job, and counts no attempt" {
+	postpones() {
+		offer a
+		"${worker[@]}" --attempts 1 -c 3 --persistent-json -- sh ../step
+		[ "$(wc -l <requests)" = 3 ]
+		has_failed . ''
+	}
+	cat >step <<-'END'
+		for rest in '{ok: false, release: true, delay: 0.05}' '{ok: false, release: true}' '{ok: true}'; do
+			read -r request && echo "$request" | tee -a requests | jq -c "{id} + $rest"
+		done
+		cat
+	END
+	for_kinds postpones stream queue
+}
+
+@test "a pause of a queue returns a batch that has not started" {
+	kind=queue offer a
+	background "${worker[@]}" --batch 4 --batch-wait 1h -- sh -c 'cat >seen'
+	is_claimed() { [ "$(mosaik-pqueue len s --running)" = 1 ]; }
+	eventually is_claimed
+	mosaik-pqueue pause s -w "$(scaled 30)"
+	[ "$(mosaik-pqueue len s)" = 1 ]
+	[ ! -e seen ]
 }
 
 @test "a rejected batch is halved without a delay, and only the record that ran alone fails" {

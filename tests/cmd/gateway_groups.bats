@@ -60,6 +60,37 @@ group_has() { [ "$(mosaik-stream groups s g -o "$1")" = "$2" ]; } # COLUMN VALUE
 	group_has backlog 1
 }
 
+@test "a claim that gets nothing says why, and an operator ends an extended lease" {
+	has_reason() { post 404 stream/s/claim '{"as":"g"}' "*\"reason\":\"$1\"*"; }
+	start '--keep 1G --attempts 2 --backoff 1h'
+	post 200 stream/s/append.lines a
+	post 200 stream/s/claim "{\"as\":\"g\",\"ttl\":600,\"wait\":$(scaled 30)}"
+	post 200 stream/s/renew "$(lease_of "$reply" | jq -c '.ttl = 3600')" '*"valid_ms":3420000}'
+	extended=$(lease_of "$reply")
+	post 200 stream/s/renew "$extended" '*"valid_ms":3420000}'
+	has_reason running
+	run -64 mosaik-stream retry s g --assume-dead
+	mosaik-stream retry s g --assume-dead 0
+	post 410 stream/s/ack "$extended"
+	claim
+	post 200 stream/s/release "{$leases,\"delay\":3600}"
+	has_reason delayed
+	mosaik-stream retry s g --now
+	claim
+	[ "$(jq .try <<<"$reply")" = 1 ]
+	post 200 stream/s/fail "{$leases}"
+	has_reason backoff
+	mosaik-stream pause s g
+	has_reason on-hold
+	mosaik-stream resume s g
+	mosaik-stream retry s g --now
+	claim
+	post 200 stream/s/fail "{$leases}"
+	has_reason failed
+	mosaik-stream dismiss s g --all
+	has_reason empty
+}
+
 @test "order by key holds between a lease and a command, and an expired lease counts an attempt" {
 	start
 	printf '{"user":"%s"}\n' ann ann bob | mosaik-produce --replicated s
@@ -206,4 +237,21 @@ has_leased_sample() { # OFFSETS
 	ready mosaik-stream serve s --keep all --expect 1 --lan --data d
 	gateway later
 	post 200 stream/s/ack "{$leases}"
+}
+
+@test "a stored group and a stored queue know the failures of their batches, and the host of a lost member" {
+	use_sample_network shared
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/shared-1.tar.gz" --no-same-owner
+	ready mosaik-stream serve s --keep all --attempts 2 --expect 1 --lan --data stream
+	ready mosaik-pqueue serve s --attempts 2 --expect 1 --lan --data queue
+	gateway g
+	for store in 'stream/s {"as":"http"}' 'pqueue/s {}'; do
+		for try in 2 3; do
+			post 200 "${store% *}/claim" "$(jq -c ".wait = $(scaled 30)" <<<"${store#* }")" "*\"try\":$try,*"
+			post 200 "${store% *}/fail" "$(lease_of "$reply" | jq -c '.delay = 0')"
+		done
+	done
+	[ "$(mosaik-stream failed s http -o offset) $(mosaik-pqueue ls s --failed -o key)" = '0 a' ]
+	run -124 mosaik-stream pause s cli -w 1 -W "$(scaled 60)"
+	[[ $output == *web7* ]]
 }

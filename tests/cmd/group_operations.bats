@@ -149,7 +149,7 @@ fail_records() { # COUNT OPTION...
 @test "pause -w does not succeed while a lost member may run a command" {
 	replica 1 --expect 1
 	exec 8>gate && flock 8
-	member
+	member --name web7
 	frozen=$pid
 	publish a
 	eventually grep -qx a ran
@@ -158,10 +158,23 @@ fail_records() { # COUNT OPTION...
 	replica 1 8>&-
 	stream edit --as g --attempts 8 # only a running leader answers this
 	run -124 --separate-stderr mosaik-stream pause orders g -w 1 -W "$(scaled 60)"
-	[[ $stderr == *'lost the link to 1 member '*--assume-dead* ]]
+	[[ $stderr == *'lost the link to 1 member '*web7*--assume-dead* ]]
 	kill -KILL "$frozen"
 	flock -u 8
 	stream pause g --assume-dead
+}
+
+@test "pause -w names the host of a running member, and does not wait for it once its process has ended" {
+	replica 1 --expect 1
+	exec 8>gate && flock 8
+	member --name web7
+	publish a
+	eventually grep -qx a ran
+	run -124 mosaik-stream pause orders g -w 1 -W "$(scaled 60)"
+	[[ $output == *web7* ]]
+	kill -KILL "$pid"
+	flock -u 8
+	stream pause g
 }
 
 @test "a pause returns prefetched records and an incomplete batch" {

@@ -99,3 +99,17 @@ has() { [ "$(cat "$1")" = "$2" ]; }
 	run -65 --separate-stderr watch a --from "$version" -c 1
 	[ -z "$output" ]
 }
+
+@test "a stopped watcher ends every process of its hook, and a hook that succeeds may leave one" {
+	is_gone() { ! grep -qs '^State:.[^Z]' "/proc/$(<"$1")/status"; }
+	serve map
+	put a 1
+	echo 'echo $$ >"$1.new" && mv "$1.new" "$1" && exec tail -f /dev/null' >step
+	watch --initial -c 1 -- sh -c 'sh step spared >/dev/null 2>&1 3>&- &'
+	background mosaik-map watch s --initial -- sh -c 'timeout 600 sh step stopped; true'
+	eventually test -e stopped -a -e spared
+	kill "$pid" && status_of "$pid"
+	eventually is_gone stopped
+	run -1 is_gone spared
+	kill "$(<spared)"
+}

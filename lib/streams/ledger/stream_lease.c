@@ -40,7 +40,7 @@ uint64_t stream_holder_with_ttl(uint64_t holder, msec ttl)
 
 uint64_t stream_holder_identity(uint64_t holder)
 {
-	return holder & ~TTL_MASK;
+	return holder != 0 ? holder | TTL_MASK : 0;
 }
 
 static void pack(uint8_t out[STREAM_LEASE_SIZE], const struct stream_lease *lease)

@@ -573,7 +573,7 @@ enum stream_lease_verdict leader_request_lease(struct producer *producer, msec n
 static void start_leases(struct crew *crew, msec now, struct lease_call *call)
 {
 	struct lease_table *leases = &crew->callers.leases;
-	const struct record_lease *first = call->holder != 0 ? lease_table_first_of(leases, call->holder) : NULL;
+	const struct record_lease *first = lease_table_first_of(leases, call->holder);
 
 	if (first != NULL) {
 		LIST_EACH_OF (struct record_lease, lease, place, &first->holder->leases)

@@ -51,7 +51,7 @@ serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 	began=$(now_ms)
 	run -1 mosaik pqueue take jobs -- false
 	ready_at=$(member a ready_at)
-	((ready_at >= began + 3599000 && ready_at <= $(now_ms) + 3601000))
+	((ready_at >= began + 3599000 && ready_at <= $(now_ms) + 4501000)) # with jitter
 	kill "$server" && status_of "$server"
 	serve --data data --backoff 1h
 	[ "$(member a state) $(member a ready_at)" = "delayed $ready_at" ]
@@ -203,4 +203,60 @@ claim() {
 	[ "$(mosaik pqueue ls jobs --delayed -j -w "$(scaled 20)" | jq -r '.key, .last_error' | xargs)" = 'a early g late' ]
 	[ "$(mosaik pqueue ls jobs -o key)" = h ]
 	has_info entries 3
+}
+
+has_reason() { post 404 pqueue/jobs/claim '{}' "*\"reason\":\"$1\"*"; }
+
+@test "a claim that gets nothing says why" {
+	serve --attempts 2 --backoff 1h
+	gateway api
+	has_reason empty
+	mosaik pqueue push jobs 1 a x
+	claim '"ttl":3600'
+	has_reason running
+	post 200 pqueue/jobs/release "{$leases,\"delay\":3600}"
+	has_reason delayed
+	run -1 mosaik pqueue work jobs --idle 0 -- true
+	mosaik pqueue rm jobs a
+	mosaik pqueue push jobs 1 b x
+	run -1 mosaik pqueue take jobs -- false
+	has_reason backoff
+	mosaik pqueue pause jobs
+	has_reason on-hold
+	run -1 mosaik pqueue take jobs -- true
+	[[ $output == *'on hold'* ]]
+	mosaik pqueue resume jobs
+	mosaik pqueue retry jobs --now
+	run -1 mosaik pqueue take jobs -- false
+	has_reason failed
+}
+
+@test "jitter spreads the backoffs of jobs by up to a quarter, and leaves a requested delay alone" {
+	serve --backoff 4h
+	gateway api
+	printf '1,%s,x\n' a b c d | mosaik pqueue load jobs --format csv
+	for delay in '' '' '' ',"delay":"4h"'; do
+		claim ''
+		post 200 pqueue/jobs/fail "{$leases$delay}"
+	done
+	mosaik pqueue ls jobs --delayed -j | jq -se 'map((.ready_at - .failed_at) / 60000 | round) |
+		.[3] == 240 and (.[:3] | min >= 240 and max <= 300 and (unique | length) == 3)'
+}
+
+@test "a renewal extends a lease, and an operator ends it, even after rm" {
+	serve --attempts 1
+	gateway api
+	mosaik pqueue push jobs 1 a old
+	claim '"ttl":600'
+	post 200 pqueue/jobs/renew "{$leases,\"ttl\":3600}" '*"valid_ms":3600000*'
+	post 200 pqueue/jobs/renew "$(lease_of "$reply" | jq -c '.ttl = 1')" '*"valid_ms":3600000*'
+	mosaik pqueue retry jobs --assume-dead a
+	post 410 pqueue/jobs/ack "{$leases}"
+	claim '"ttl":3600'
+	[ "$(jq .try <<<"$reply")" = 1 ]
+	mosaik pqueue rm jobs a
+	mosaik pqueue retry jobs --assume-dead a
+	run -1 mosaik pqueue retry jobs --assume-dead a
+	mosaik pqueue push jobs 1 a new
+	[ "$(mosaik pqueue take jobs -- cat)" = new ]
 }

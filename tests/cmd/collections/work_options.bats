@@ -74,7 +74,7 @@ evaluator() {
 	[ "$(statuses)" = '65 65' ]
 }
 
-@test "--idle exits with 0 after a job, with 1 without one, and with 69 without a queue" {
+@test "--idle exits with 0 after a job, with 1 without one, with 75 while one waits, and with 69 without a queue" {
 	run -69 work --idle 10ms -w 100ms -- true
 	replicas pqueue q a
 	run -1 work --idle 0 -- true
@@ -82,8 +82,12 @@ evaluator() {
 	run -0 work --idle 10ms --attempts 1 -- false
 	[ "$(grep -c 'slows down' <<<"$output") $(statuses)" = '1 1 1 1 1' ]
 	add e
-	run -0 work --idle 10ms -- false
-	[[ $output == *"awaits its retry"* ]]
+	mosaik-pqueue edit q --backoff 1h
+	run -75 work --idle 10ms -- false
+	[[ $output == *'error[busy]'*retry* ]]
+	mosaik-pqueue pause q
+	run -75 work --idle 0 -- true
+	[[ $output == *'error[busy]'*'on hold'* ]]
 }
 
 @test "--idle exits with 69 when the queue stops answering" {

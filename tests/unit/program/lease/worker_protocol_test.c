@@ -67,7 +67,8 @@ static void a_failure_may_have_an_error_a_rejection_and_a_delay(void **state)
 		{FAILED(",\"delay\":0.25"), "", false, 250},
 		{FAILED(",\"delay\":1e999"), "", false, RETRY_DELAY_MAX},
 	};
-	static const char *const wrong[] = {FAILED(",\"delay\":-1"), FAILED(",\"delay\":\"30s\""), FAILED(",\"reject\":1")};
+	static const char *const wrong[] = {FAILED(",\"delay\":-1"), FAILED(",\"delay\":\"30s\""), FAILED(",\"reject\":1"),
+		FAILED(",\"release\":1")};
 	struct worker_failure reply;
 
 	(void)state;

@@ -428,6 +428,47 @@ static void say_batches(struct bytes many)
 	queue.ops->free(queue.self);
 }
 
+static void say_amended(const struct state *queue, enum pqueue_settlement settlement, const char *what)
+{
+	struct id holder = id_hash(KEY);
+	struct buffer lease = {0}, stamped;
+
+	pqueue_lease_put(&lease, KEY, &holder);
+	pqueue_settle(&said, settlement, buffer_bytes(&lease), &(struct work_failure){1, false, 0, OTHER});
+	buffer_fini(&lease);
+	stamp();
+	stamped = said;
+	said = (struct buffer){0};
+	pqueue_jittered(&said, &(struct retry_policy){3, {30000, 3600000}}, buffer_bytes(&stamped));
+	buffer_fini(&stamped);
+	say_applied(queue, what);
+}
+
+static void say_shared_runs(void)
+{
+	struct state queue = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE});
+	uint64_t cursor = 0;
+
+	pqueue_push(&said, &(struct pqueue_entry){OTHER, KEY, VALUE});
+	say_applied(&queue, "push of a job for a shared run");
+	lease_claim(&said, &(struct lease_take){.holder = id_hash(KEY)}, false);
+	govern();
+	say_applied(&queue, "claim for a shared run");
+	say_amended(&queue, PQUEUE_EXTENDS, "pqueue extend");
+	say_amended(&queue, PQUEUE_FAILS_IN_BATCH, "pqueue fail in a batch");
+	say_amended(&queue, PQUEUE_POSTPONES, "pqueue postpone");
+	pqueue_end_leases(&said, KEY);
+	say("pqueue end leases");
+	pqueue_get_idle_reason(&said);
+	say_answered(&queue, "pqueue get idle reason");
+	void *frozen = queue.ops->freeze(queue.self);
+
+	assert_true(queue.ops->items(frozen, &cursor, SIZE_MAX, &said));
+	say("snapshot of a queue with a shared run");
+	queue.ops->thaw(frozen);
+	queue.ops->free(queue.self);
+}
+
 static void say_increments_and_lookups(void)
 {
 	struct state map = collection_new(&(struct collection_shape){.kind = COLLECTION_MAP});
@@ -475,6 +516,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_governed();
 	say_batches(buffer_bytes(&many));
 	say_increments_and_lookups();
+	say_shared_runs();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

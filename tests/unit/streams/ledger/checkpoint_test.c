@@ -9,7 +9,9 @@
 #include <cmocka.h>
 
 #include "core/wire/skill.h"
+#include "core/work/attempt_rule.h"
 #include "streams/ledger/checkpoint.h"
+#include "streams/ledger/member_hosts.h"
 #include "streams/records/criteria.h"
 #include "streams/replica/stream_command.h"
 
@@ -70,7 +72,10 @@ static void only_the_new_fields_need_the_end_of_the_upgrade(void **state)
 	assert_true(needs_of(&checkpoint) & SKILL_V0_8);
 	checkpoint.errors = bytes_of(NULL, 0);
 	checkpoint.records.record[1].state = CHECKPOINT_WAITING;
-	assert_true(needs_of(&checkpoint) & SKILL_V0_8);
+	assert_int_equal(needs_of(&checkpoint) & (SKILL_V0_8 | SKILL_V0_9), SKILL_V0_8);
+	checkpoint.records.record[1].shared = 1;
+	assert_true(needs_of(&checkpoint) & SKILL_V0_9);
+	assert_true(needs_of(&(struct group_checkpoint){.hosts = bytes_of_text("any")}) & SKILL_V0_9);
 	checkpoint_records_fini(&checkpoint.records);
 	buffer_fini(&errors);
 }
@@ -120,10 +125,11 @@ static void a_rewind_is_read_and_written_unchanged(void **state)
 
 static void the_largest_checkpoint_fits_a_command_and_keeps_the_newest_errors(void **state)
 {
-	static const uint8_t filler[CRITERIA_SIZE_MAX + CHECKPOINT_RECEIPTS_MAX + GROUP_LESSEES_MAX * 8];
+	static const uint8_t filler[CRITERIA_SIZE_MAX + CHECKPOINT_RECEIPTS_MAX + GROUP_LESSEES_MAX * 8 + MEMBER_HOSTS_MAX];
 	struct group_checkpoint checkpoint = {.cursor = INT64_MAX,
 		.criteria = bytes_of(filler, CRITERIA_SIZE_MAX),
 		.lessees = bytes_of(filler, GROUP_LESSEES_MAX * 8),
+		.hosts = bytes_of(filler, MEMBER_HOSTS_MAX),
 		.receipts = bytes_of(filler, CHECKPOINT_RECEIPTS_MAX)};
 	struct buffer errors = {0}, stored = {0};
 	const uint64_t last = CHECKPOINT_RECORDS_MAX;
@@ -131,7 +137,8 @@ static void the_largest_checkpoint_fits_a_command_and_keeps_the_newest_errors(vo
 	(void)state;
 	for (uint64_t n = 1; n <= last; n++)
 		checkpoint_records_add(&checkpoint.records,
-			(struct checkpoint_record){n << 40, {UINT64_MAX}, UINT32_MAX, UINT8_MAX, CHECKPOINT_FAILED});
+			(struct checkpoint_record){n << 40, {UINT64_MAX}, UINT32_MAX, UINT8_MAX, CHECKPOINT_FAILED,
+				SHARED_RUNS_MAX});
 	for (uint64_t n = last - FAILURE_TEXTS_MAX; n <= last; n++)
 		failure_texts_set(&errors, n << 40, (struct failure_cause){.text = bytes_of(filler, WORK_ERROR_MAX + 1)});
 	checkpoint.errors = buffer_bytes(&errors);

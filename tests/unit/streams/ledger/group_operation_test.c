@@ -27,7 +27,7 @@ static enum error round_trip(struct group_operation operation)
 static void only_valid_operations_are_decoded(void **state)
 {
 	static const uint8_t descending[16] = {[7] = 5, [15] = 3};
-	const struct group_operation invalid[] = {{.kind = 0}, {.kind = OPERATION_REWIND + 1},
+	const struct group_operation invalid[] = {{.kind = 0}, {.kind = OPERATION_END_LEASES + 1},
 		{OPERATION_RETRY, .offsets = bytes_of(descending, 16)}, {OPERATION_RETRY, .offsets = bytes_of(descending, 9)},
 		{OPERATION_EDIT, .retry.attempts = UINT32_MAX}, {OPERATION_EDIT, .retry.backoff = {2, 1}},
 		{OPERATION_EDIT, .retry.backoff = {0, 1}}, {OPERATION_EDIT, .flags = OPERATION_FLAGS + 1}};

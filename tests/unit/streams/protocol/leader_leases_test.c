@@ -333,7 +333,7 @@ static void expiry_counts_an_attempt_and_release_does_not(void **state)
 	assert_int_equal(backlog_of(stage).in_flight, 1);
 	run(stage, 1);
 	expect_nothing(stage);
-	run(stage, 1000);
+	run(stage, 1250); /* with jitter */
 	struct reply *third = expect_claim(claim(stage, 1), 0, 1, 1);
 
 	assert_int_equal(report(stage, STREAM_LEASE_ACK, second), STREAM_LEASE_LOST);
@@ -482,9 +482,46 @@ static void a_record_that_always_expires_fails_alone(void **state)
 	for (uint64_t attempts = 0; attempts < 4; attempts++) {
 		expect_claim(claim(stage, 100), 0, 1, attempts);
 		run(stage, TTL);
-		run(stage, 1000);
+		run(stage, 1250);
 	}
 	assert_int_equal(backlog_of(stage).failed, 1);
+}
+
+static void a_failed_batch_costs_no_attempt_after_an_election_whatever_the_checkpoint_can_store(void **state)
+{
+	struct stage *stage = *state;
+	const struct stream_lease_request failure = {STREAM_LEASE_FAIL, .failure = {.delay = 0}};
+
+	for (uint64_t stores_runs = 0; stores_runs < 2; stores_runs++) {
+		leader_set_capabilities(stage->producer, SKILL_GATE | SKILL_V0_8 | (stores_runs ? SKILL_V0_9 : 0));
+		append(stage, 2);
+		send_leases(stage, failure, expect_claim(claim(stage, 2), 2 * stores_runs, 2, 0), 2);
+		elect(stage);
+		leader_set_capabilities(stage->producer, SKILL_GATE | SKILL_V0_8 | (stores_runs ? SKILL_V0_9 : 0));
+		for (uint64_t runs = 0; runs < 8; runs++) {
+			assert_int_equal(backlog_of(stage).failed, 2 * stores_runs + runs / 4);
+			send_leases(stage, failure,
+				expect_claim(claim(stage, 1), 2 * stores_runs + runs / 4, 1, stores_runs + runs % 4), 1);
+		}
+	}
+	assert_int_equal(backlog_of(stage).failed, 4);
+}
+
+static void an_extension_survives_an_election_and_a_late_renewal(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, 1);
+	struct reply *first = claim(stage, 1), extended = *first;
+
+	extended.request.claim.holder = stream_holder_with_ttl(first->request.claim.holder, 3 * TTL);
+	assert_int_equal(report(stage, STREAM_LEASE_RENEW, &extended), STREAM_LEASE_APPLIED);
+	elect(stage);
+	assert_int_equal(report(stage, STREAM_LEASE_RENEW, first), STREAM_LEASE_APPLIED);
+	run(stage, 3 * TTL - 1);
+	assert_int_equal(backlog_of(stage).in_flight, 1);
+	run(stage, 1);
+	assert_int_equal(stream_lease_answer_reason(&claim(stage, 1)->answer), IDLE_BACKOFF);
 }
 
 static void an_election_restarts_a_lease_which_holds_only_its_key(void **state)
@@ -812,6 +849,8 @@ int main(void)
 		TEST(a_resent_claim_leaves_its_records_until_it_is_replaced),
 		TEST(failures_halve_the_batch_and_only_one_lease_is_rejected),
 		TEST(a_record_that_always_expires_fails_alone),
+		TEST(a_failed_batch_costs_no_attempt_after_an_election_whatever_the_checkpoint_can_store),
+		TEST(an_extension_survives_an_election_and_a_late_renewal),
 		TEST(an_election_restarts_a_lease_which_holds_only_its_key),
 		TEST(leases_end_before_a_new_leader_has_read_their_records),
 		TEST(an_ordered_rewind_waits_out_its_leases_across_an_election),

@@ -258,7 +258,7 @@ static void check_line(char *word)
 	char *argv[] = {name, word, NULL};
 
 	(void)options_parse_words(&command, 2, argv, &settings);
-	if (settings.only_check || settings.stdio)
+	if (settings.only_check || settings.stdio || settings.detach)
 		usage_error("%s works only on the command line", word);
 	options_free(&command, &settings);
 }

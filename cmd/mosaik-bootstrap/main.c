@@ -20,9 +20,12 @@
 #include "cmd/mosaik-bootstrap/config.h"
 #include "cmd/mosaik-bootstrap/config_watch.h"
 #include "cmd/mosaik-bootstrap/default_bind.h"
+#include "cmd/mosaik-bootstrap/detach.h"
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
+#include "cmd/mosaik-bootstrap/first_start.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
+#include "cmd/mosaik-bootstrap/peer_learner.h"
 #include "cmd/mosaik-bootstrap/pool_disk.h"
 #include "cmd/mosaik-bootstrap/pool_service.h"
 #include "cmd/mosaik-bootstrap/settings.h"
@@ -43,6 +46,8 @@
 #include "node/version.h"
 #include "io/os/core_dump.h"
 #include "io/runtime/tunnel_server.h"
+
+#define FOUNDING_WAIT_MAX 30000 /* msec; after that, the daemon is ready and reports its fault */
 
 struct bootstrap {
 	struct bootstrap_settings settings;
@@ -72,6 +77,8 @@ struct bootstrap {
 	char **argv;
 	struct buffer users_host_file;   /* its text, until it is published */
 	struct users_watch users_watch;
+	struct first_start first_start;
+	struct peer_learner learner;
 };
 
 static bool has_stores(const struct bootstrap_settings *settings)
@@ -94,7 +101,11 @@ static void tell_ready(struct bootstrap *bootstrap)
 	if (stores_are_replaying(bootstrap->stores, runtime_now(bootstrap->session.runtime)) ||
 		lock_service_is_replaying(bootstrap->keeper))
 		return;
+	if (bootstrap->first_start.phase == FIRST_START_FOUNDING &&
+		runtime_now(bootstrap->session.runtime) < bootstrap->session.started_at + FOUNDING_WAIT_MAX)
+		return;
 	bootstrap->is_ready = true;
+	detach_set_serving(&bootstrap->settings, !bootstrap->is_stopping);
 	session_ready(&bootstrap->session);
 }
 
@@ -125,6 +136,17 @@ static void open_outpost(struct bootstrap *bootstrap, msec now)
 		fail(EXIT_SYSTEM, "bind", NULL, "cannot open a second UDP socket: %s", strerror(errno));
 }
 
+static void turn_membership(struct bootstrap *bootstrap, msec now)
+{
+	struct served_store *registry = pool_service_registry(bootstrap->pool);
+
+	if (first_start_turn(&bootstrap->first_start, now, registry, bootstrap->keeper)) {
+		bootstrap->setup.expect = 0;
+		lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));
+	}
+	peer_learner_turn(&bootstrap->learner, now, runtime_node(bootstrap->session.runtime), stores_group(registry));
+}
+
 static void turn(void *self, msec now)
 {
 	struct bootstrap *bootstrap = self;
@@ -139,8 +161,10 @@ static void turn(void *self, msec now)
 	}
 	if (!bootstrap->session.leaving)
 		drain_turn(bootstrap->drain, now, bootstrap->stores, bootstrap->keeper);
-	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
+	if (!bootstrap->session.leaving && !bootstrap->is_stopping) {
 		known_stores_file_turn(&bootstrap->known, now);
+		turn_membership(bootstrap, now);
+	}
 	key_watch_turn(&bootstrap->key_watch, now);
 	lock_service_turn(bootstrap->keeper, now);
 	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
@@ -176,7 +200,7 @@ static msec deadline(void *self)
 	if (!bootstrap->session.leaving)
 		due = msec_min(due, drain_deadline(bootstrap->drain));
 	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
-		due = msec_min(due, pool_service_deadline(bootstrap->pool));
+		due = msec_min(due, msec_min(pool_service_deadline(bootstrap->pool), peer_learner_deadline(&bootstrap->learner)));
 	due = msec_min(due, key_watch_deadline(&bootstrap->key_watch));
 	due = msec_min(due, outpost_deadline(bootstrap));
 	due = msec_min(due, config_watch_deadline(bootstrap->config_watch));
@@ -198,6 +222,7 @@ static void serve_anew(struct bootstrap *bootstrap)
 
 static void stop(struct bootstrap *bootstrap, int number)
 {
+	detach_set_serving(&bootstrap->settings, false);
 	if (!bootstrap->is_stopping)
 		notice("stopping on %s", number == SIGTERM ? "SIGTERM" : number == SIGINT ? "SIGINT" : "SIGHUP");
 	key_watch_check(&bootstrap->key_watch);
@@ -436,6 +461,7 @@ static void keep_locks(struct bootstrap *bootstrap)
 	if (settings->serve.count == 0)
 		options.replicas = (uint8_t)settings->expect;
 	options.requires_expect = settings->requires_expect;
+	options.is_permanent = settings->learned_peers != NULL;
 	options.drain = drain_mode(bootstrap->drain);
 	if (has_lasting_key(bootstrap)) {
 		options.above = settings->data ? settings->data : home;
@@ -521,6 +547,7 @@ static void print_token(struct bootstrap *bootstrap)
 		snprintf(text, sizeof text, "%s@%s", peer, bootstrap->name);   /* whoever dials it looks the name up */
 	if (bootstrap->settings.write_addr)
 		write_address(bootstrap->settings.write_addr, text);
+	detach_send_address(&bootstrap->settings, text);
 	printf("%s\n", text);
 	/* If stdout fails, nobody can know the node's token. So the node leaves in good order, and its exit status says why. */
 	status = printed(EXIT_YES);
@@ -567,6 +594,7 @@ static void read_state(struct bootstrap *bootstrap)
 {
 	disk_wait_begin(bootstrap->session.data, warn);
 	open_drain(bootstrap);
+	peer_learner_init(&bootstrap->learner, bootstrap->settings.learned_peers);
 	known_stores_file_open(&bootstrap->known, &bootstrap->session, bootstrap->drain ? bootstrap->home : "");
 	if (!bootstrap->settings.has_pool)
 		pool_disk_report_unserved(&bootstrap->session, bootstrap->data, bootstrap->key_lock >= 0 ||
@@ -584,6 +612,27 @@ static void finish(const struct bootstrap *bootstrap)
 		close(bootstrap->setup.list_fd);
 }
 
+/* Returns false if the daemon must only check its configuration. words: borrowed by the settings if there is a file. */
+static bool read_settings(struct bootstrap *bootstrap, struct word_list *words)
+{
+	const bool has_users_file = first_start_choose_config(bootstrap->argc, bootstrap->argv);
+
+	bootstrap->config = config_path(bootstrap->argc, bootstrap->argv);
+	if (config_wants_check(bootstrap->argc, bootstrap->argv))
+		return false;
+	if (bootstrap->config)
+		config_read(bootstrap->config, bootstrap->argc, bootstrap->argv, words);
+	else
+		*words = (struct word_list){.word = bootstrap->argv, .count = bootstrap->argc};
+	int first = options_parse(&command, words->count, words->word, &bootstrap->settings);
+
+	if (first != words->count)
+		usage_error("unexpected operand '%s'", words->word[first]);
+	if (has_users_file)
+		first_start_init(&bootstrap->first_start, &bootstrap->settings);
+	return !bootstrap->settings.only_check; /* by MOSAIK_BOOTSTRAP_CHECK */
+}
+
 /* A thread that is opening a store may still read this after main has returned. */
 static char data_path[STATE_PATH_SIZE];
 
@@ -592,28 +641,20 @@ int main(int argc, char **argv)
 	struct bootstrap bootstrap = {.settings = settings_defaults,
 		.data = data_path,
 		.key_lock = -1,
-		.config = config_path(argc, argv),
 		.argc = argc,
 		.argv = argv};
 	struct word_list words = {0};
 	struct keypair chosen = {0};
 	const struct keypair *pair;
-	int first, status;
+	int status;
 
 	core_dump_disable();   /* the configuration file may contain the secret */
 	host_service_claim();
-	if (config_wants_check(argc, argv))
-		return config_check(bootstrap.config, argc, argv);
-	if (bootstrap.config)
-		config_read(bootstrap.config, argc, argv, &words);
-	else
-		words = (struct word_list){.word = argv, .count = argc};
-	first = options_parse(&command, words.count, words.word, &bootstrap.settings);
-	if (first != words.count)
-		usage_error("unexpected operand '%s'", words.word[first]);
-	if (bootstrap.settings.only_check)   /* by MOSAIK_BOOTSTRAP_CHECK */
+	if (!read_settings(&bootstrap, &words))
 		return config_check(bootstrap.config, argc, argv);
 	find_folders(&bootstrap);
+	if (bootstrap.settings.detach)
+		detach_start(&bootstrap.settings, argc == 2);
 	set_up_stores(&bootstrap);
 	check_credentials(&bootstrap);
 	share_home(&bootstrap.settings);

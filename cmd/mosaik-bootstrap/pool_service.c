@@ -445,6 +445,11 @@ msec pool_service_deadline(const struct pool_service *pool)
 			msec_min(pool->rollout_at, pool->peers.review_at)));
 }
 
+struct served_store *pool_service_registry(const struct pool_service *pool)
+{
+	return pool ? pool->registry : NULL;
+}
+
 bool pool_service_has_opened(const struct pool_service *pool)
 {
 	return !pool || pool_agent_has_opened(&pool->agent);

@@ -28,6 +28,7 @@ void pool_service_on_reload(struct pool_service *pool);
 void pool_service_turn(struct pool_service *pool, msec now, enum drain_mode drain); /* before stores_turn */
 msec pool_service_deadline(const struct pool_service *pool);
 
+struct served_store *pool_service_registry(const struct pool_service *pool); /* borrowed; NULL: the daemon is no member yet */
 bool pool_service_has_opened(const struct pool_service *pool); /* stores.h has all copies that were on disk at the start */
 bool pool_service_is_ready(const struct pool_service *pool, struct buffer *reasons); /* if not, appends a line for /health */
 

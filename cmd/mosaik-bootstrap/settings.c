@@ -21,6 +21,7 @@
 #define FIELD(member, type) OPTION_FIELD(struct bootstrap_settings, member, type)
 
 static const struct option_row rows[] = {
+	{0, "detach", OPTION_FLAG, FIELD(detach, bool), NULL, NULL, "run in the background, and return when ready"},
 	{'s', "seed", OPTION_TEXT, FIELD(seed, const char *), "SEED", "MOSAIK_BOOTSTRAP_SECRET",
 		"derive the key from hex digits or text; prefer -i"},
 	{0, "advertise", OPTION_TEXT, FIELD(advertise, const char *), "ADDR", "MOSAIK_ADVERTISE",
@@ -35,6 +36,8 @@ static const struct option_row rows[] = {
 	{0, "repair-after", OPTION_TEXT, FIELD(repair_after, const char *), "DUR", NULL,
 		"replace a host that is down for DUR, or never"},
 	{0, "zone", OPTION_TEXT, FIELD(zone, const char *), "NAME", NULL, "name this host's failure domain, for --pool"},
+	{0, "learned-peers", OPTION_TEXT, FIELD(learned_peers, const char *), "FILE", NULL,
+		"keep the addresses of the pool's daemons in FILE"},
 	{0, "serve", OPTION_TEXTS, FIELD(serve, struct texts), "WORDS", NULL, "run store replicas, such as 'map conf --expect 3'"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap locks and stores with N members"},
 	{0, "require-expect", OPTION_FLAG, FIELD(requires_expect, bool), NULL, NULL, "bootstrap nothing without --expect"},
@@ -54,7 +57,8 @@ static const struct option_row rows[] = {
 
 static const struct option_modes modes[] = {
 	{"seed", .not_with = "identity"},
-	{"serve config pool users-host-file", .not_with = "stdio", .advice = "that node exits when its connection closes"},
+	{"serve config pool users-host-file detach", .not_with = "stdio", .advice = "that node exits when its connection closes"},
+	{"learned-peers", .only_with = "pool"},
 	{"no-names", .not_with = "pool", .advice = "the registry lists the names of stores and hosts"},
 	{.options = NULL}
 };
@@ -86,7 +90,7 @@ static const char *const examples[] = {
 
 const struct command command = {
 	.name = "mosaik-bootstrap",
-	.usage = "--network-file FILE | -n NAME [options]",
+	.usage = "[--detach] [options]",
 	.examples = examples,
 	.frequent = "detach pool data expect advertise config metrics network-file peer bind",
 	.options = rows,

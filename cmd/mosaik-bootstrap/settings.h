@@ -17,6 +17,8 @@ struct bootstrap_settings {
 	uint64_t expect;               /* for the lock group, and the default of the serve lines; 0: not given */
 	bool requires_expect;          /* a group without an explicit --expect is only joined, never bootstrapped */
 	bool has_pool;                 /* it holds placed stores */
+	const char *learned_peers;     /* see peer_learner.h; NULL: none */
+	bool detach;                   /* see detach.h */
 	const char *repair_after;      /* NULL: the default */
 	const char *zone;              /* NULL: none */
 	const char *data;              /* NULL: beside the key */

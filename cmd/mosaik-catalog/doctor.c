@@ -17,6 +17,7 @@
 #include "io/keys/key.h"
 #include "io/local/local.h"
 #include "io/locate/small_probe.h"
+#include "program/options/host_config.h"
 
 #define LOCAL_PROBES 8   /* nodes of this host to ask */
 #define LOCAL_RECHECKED 64
@@ -167,6 +168,7 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 
 	(void)count;
 	(void)operand;
+	host_config_mention(&settings->common);
 	doctor.common.identity_path = NULL;
 	doctor.common.ways = 0;   /* each member is asked alone */
 	(void)host_access_peek(&doctor.common);   /* all checks then share the policies that they learn */

@@ -52,7 +52,7 @@ static bool explain_absence(const struct lock_request *lock, enum lock_servers_f
 
 	if (host_config_membership(&lock->common.network) == HOST_MEMBER) {
 		snprintf(out, REASON_SIZE, "'%s'%s names this network, but no lock server answers: "
-			"start the daemon, or name the servers in peer lines or with -p", host_config_path(), config->skipped);
+			"start the daemon, or name the servers in peer lines or with -p", config->path, config->skipped);
 		return true;
 	}
 	if (found == LOCK_SERVERS_UNREACHABLE) {
@@ -134,6 +134,7 @@ int lock_run(const struct invocation *invocation)
 	if (!settings->try && common->timeout == 0 && options_was_typed(&command, common, "timeout"))
 		warn("-W 0 waits without limit, as does -W inf; --try gives up at once");
 	read_name(invocation, name, &lock);
+	host_config_mention(common);
 	refusal_require(common, lock_server_child_is_wanted(&lock) ? ACCESS_SERVE : ACCESS_WRITE, &LOCK_TARGET);
 	lock_server_list_source(&lock.common, remembered);
 	lock.remembered = remembered;

@@ -7,6 +7,7 @@
 #include "cmd/mosaik-status/records.h"
 #include "cmd/mosaik-status/screen.h"
 #include "cmd/mosaik-status/settings.h"
+#include "program/options/host_config.h"
 #include "program/options/printed.h"
 
 #define CATALOG_TIMEOUT 5000   /* msec for the first node to answer, unless -W is given */
@@ -113,6 +114,7 @@ int main(int argc, char **argv)
 	for (int i = first; i < argc; i++)
 		if (argv[i][0] == '\0')
 			usage_error("a store's name cannot be empty");
+	host_config_mention(&settings.common);
 	catalog_client_open(&client);
 	msec until = client.common.has_timeout ? MSEC_NEVER : catalog_client_now(&client) + CATALOG_TIMEOUT;
 	if (catalog_client_fetch_until(&client, until))

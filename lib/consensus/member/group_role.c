@@ -121,6 +121,16 @@ void group_role_set_bootstrap(struct group *group, msec now, enum bootstrap_mode
 	group->dirty = true;
 }
 
+bool group_role_skip_settling(struct group *group, msec now)
+{
+	if (group->genesis.options.is_exact)
+		return false;
+	group->now = now;
+	group->genesis.options.is_exact = true;
+	group->dirty = true;
+	return true;
+}
+
 void group_role_start(struct group *group, msec now)
 {
 	if (group_has_lineage(group))

@@ -63,6 +63,12 @@ enum bootstrap_mode {
 /* Overrides group_options.join_only. */
 void group_role_set_bootstrap(struct group *group, msec now, enum bootstrap_mode mode);
 
+/*
+ * For a group that certainly has no other history: the bootstrap does not wait for further candidates, and the first election
+ * follows it at once. Returns whether that is a change.
+ */
+bool group_role_skip_settling(struct group *group, msec now);
+
 /* Begins the wait of group_role_awaits_replay again, for an owner that took long to load the stored state. */
 void group_role_start(struct group *group, msec now);
 /*

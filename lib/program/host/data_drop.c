@@ -136,8 +136,8 @@ static int drop_unless_configured(const struct data_drop *drop, const char *dire
 		refuse_served(drop);
 	/* The previous version leaves no list. */
 	if (by == CONFIGURED_UNKNOWN && belongs_to_service(drop->common, directory) &&
-		configured_stores_has_line(host_config_path(), &store)) {
-		snprintf(config, sizeof config, "%s", host_config_path());
+		configured_stores_has_line(drop->common->host_config->path, &store)) {
+		snprintf(config, sizeof config, "%s", drop->common->host_config->path);
 		by = CONFIGURED_BY_FILE;
 	}
 	if (by == CONFIGURED_BY_FILE)

@@ -447,7 +447,8 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	lock_service->may_bootstrap = may_bootstrap(lock_service, how);
 	lock_service->bootstrap = (struct lock_bootstrap){.server = &lock_service->server,
 		.options = {.replicas = options->replicas, .requires_expect = options->requires_expect},
-		.check_at = MSEC_NEVER};
+		.check_at = MSEC_NEVER,
+		.has_advised = options->is_permanent && options->requires_expect};
 	if (lock_service->may_bootstrap && !how) /* with `lock --expect`, the user has stated how many servers suffice */
 		lock_service->bootstrap.session = session;
 	lock_service->reopen_at = MSEC_NEVER;
@@ -458,6 +459,8 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 		lock_service->data = memory_copy_text(options->data);
 	lock_service->locks_directory = lock_service->directory_fd >= 0;
 	read_record(lock_service);
+	if (options->is_permanent)
+		lock_server_named(&lock_service->server);
 	wanted = options_of(lock_service);
 	lock_service->is_drained = options->drain == DRAIN_COMPLETE;
 	if (!lock_service->is_drained)

@@ -13,10 +13,13 @@
 
 #include "core/base/memory.h"
 #include "core/base/near.h"
+#include "core/base/text.h"
 #include "program/options/discover.h"
+#include "program/options/host_service.h"
 #include "program/options/network_file.h"
 #include "program/options/state_directory.h"
 #include "program/options/words.h"
+#include "io/local/learned_peers.h"
 #include "io/locate/resolve.h"
 #include "io/locate/tunnel.h"
 #include "io/os/file.h"
@@ -72,11 +75,23 @@ static void add_contact(struct texts *contacts, const char *text)
 	contacts->text[contacts->count++] = memory_copy_text(text);
 }
 
+static void add_learned(const char *path, struct texts *contacts)
+{
+	struct learned_peers learned;
+	char token[LOCAL_TOKEN_SIZE];
+
+	learned_peers_read(path, &learned);
+	for (size_t i = 0; i < learned.count; i++) {
+		local_format_token(&learned.peer[i], token);
+		add_contact(contacts, strchr(token, '@') + 1);
+	}
+}
+
 /* An exec: command is meant for the daemon's user. The daemon's own address lets a waiting command notice its return. */
 static void read_contacts(const struct word_list *lines, struct host_config *config)
 {
 	struct texts *out = &config->contacts;
-	const char *bind = last_value(lines, "bind");
+	const char *bind = last_value(lines, "bind"), *learned = last_value(lines, "learned-peers");
 	char text[ADDRESS_TEXT_SIZE];
 	struct address own;
 
@@ -92,6 +107,8 @@ static void read_contacts(const struct word_list *lines, struct host_config *con
 			snprintf(config->skipped, sizeof config->skipped, " (the peer in line %u is invalid)", lines->line[i]);
 		memory_free(address);
 	}
+	if (learned)
+		add_learned(learned, out);
 	if (host_parse_bind(bind ? bind : DEFAULT_BIND, &own) != OK || own.port == 0)
 		return;
 	if (address_is_wildcard(&own))
@@ -172,26 +189,40 @@ const char *host_config_path(void)
 	return chosen && *chosen ? chosen : PACKAGED_CONFIG;
 }
 
-const struct host_config *host_config_get(void)
+static void load(struct host_config *config, const char *path)
 {
-	static struct host_config config;
 	struct buffer text = {0};
+	int error = read_file(path, &text);
 
-	if (config.path)
-		return &config;
-	config.path = host_config_path();
-	int error = read_file(config.path, &text);
-	if (strcmp(config.path, PACKAGED_CONFIG) != 0 && access(config.path, F_OK) != 0)
+	config->path = path;
+	if (strcmp(path, PACKAGED_CONFIG) != 0 && access(path, F_OK) != 0)
 		error = errno; /* only the default may be missing */
 	if (error != 0) {
-		config.state = HOST_CONFIG_UNREADABLE;
-		snprintf(config.problem, sizeof config.problem, "cannot read '%s': %s", config.path, strerror(error));
+		config->state = HOST_CONFIG_UNREADABLE;
+		snprintf(config->problem, sizeof config->problem, "cannot read '%s': %s", path, strerror(error));
 	} else if (text.size > 0) {
-		parse(&config, buffer_bytes(&text));
-		memory_wipe(text.data, text.size);
+		parse(config, buffer_bytes(&text));
 	}
-	buffer_fini(&text);
+	buffer_fini_secret(&text);
+}
+
+static const struct host_config *service_config(void)
+{
+	static struct host_config config;
+
+	if (!config.path)
+		load(&config, host_config_path());
 	return &config;
+}
+
+const struct host_config *host_config_get(void)
+{
+	static struct host_config own = {.is_users = true};
+	const struct user_config *user = host_config_user();
+
+	if (!own.path && !user->obstacle[0] && access(user->path, F_OK) == 0)
+		load(&own, user->path);
+	return own.path ? &own : service_config();
 }
 
 /* ---- users who cannot read the file ---- */
@@ -241,6 +272,8 @@ enum host_membership host_config_membership(const struct id *network)
 
 	if (config->state == HOST_CONFIG_READ && id_equal(&config->network, network))
 		return HOST_MEMBER;
+	if (config->is_users)
+		return HOST_OUTSIDE;
 	enum recorded_network recorded = is_packaged ? compare_recorded(PACKAGED_STATE "/" HASH_NAME, network) : RECORDED_NONE;
 	if (recorded == RECORDED_SAME)
 		return HOST_HIDDEN_MEMBER;
@@ -279,4 +312,83 @@ void host_config_record(const struct id *network)
 	if (error != 0 && error != ENOENT)
 		warn("cannot write '%s': %s; users who cannot read the configuration file cannot bootstrap a lock group", path,
 			strerror(error));
+}
+
+/* ---- the user's own file ---- */
+
+/* Returns the name of a variable that chooses a network for any of our programs, even an empty one. Empty: there is none. */
+static struct bytes find_network_variable(void)
+{
+	for (char **variable = environ; *variable; variable++) {
+		const struct bytes name = bytes_of(*variable, strcspn(*variable, "="));
+
+		if (text_starts_with(name, "MOSAIK_") &&
+			(text_ends_with(name, "_NETWORK") || text_ends_with(name, "_NETWORK_ID") ||
+				text_ends_with(name, "_NETWORK_FILE") || text_is(name, "MOSAIK_HOST_CONFIG")))
+			return name;
+	}
+	return bytes_of_text("");
+}
+
+static bool has_service(void)
+{
+	const char *published = host_service_network();
+	const enum host_config_state state = service_config()->state;
+
+	if ((published && may_exist(published)) || may_exist(PACKAGED_STATE "/" HASH_NAME))
+		return true;
+	return state != HOST_CONFIG_UNSET && (state != HOST_CONFIG_UNREADABLE || !is_fresh_install());
+}
+
+/* The paths become lines of the file, so they must be absolute and have no line end. */
+static bool find_user_files(struct user_config *user)
+{
+	const char *chosen = getenv("XDG_CONFIG_HOME");
+	const bool is_chosen = chosen && *chosen == '/';
+	const char *base = is_chosen ? chosen : getenv("HOME");
+
+	if (!base || *base != '/' || strpbrk(base, "\r\n") ||
+		snprintf(user->directory, sizeof user->directory, "%s%s/mosaik", base, is_chosen ? "" : "/.config") >=
+			(int)sizeof user->directory)
+		return false;
+	snprintf(user->path, sizeof user->path, "%s/" USER_CONFIG_NAME, user->directory);
+	snprintf(user->secret, sizeof user->secret, "%s/" USER_SECRET_NAME, user->directory);
+	return true;
+}
+
+/* sudo -E keeps the home of another user, whose file could make root's daemon run any command. */
+static bool is_foreign(const char *path)
+{
+	char nearest[PATH_MAX], *slash;
+	struct stat about = {};
+
+	snprintf(nearest, sizeof nearest, "%s", path);
+	while (stat(nearest, &about) != 0 && (slash = strrchr(nearest, '/')) != NULL)
+		*slash = '\0';
+	return about.st_uid != 0 && about.st_uid != geteuid();
+}
+
+const struct user_config *host_config_user(void)
+{
+	static struct user_config user;
+
+	if (user.path[0] || user.obstacle[0])
+		return &user;
+	const struct bytes variable = find_network_variable();
+
+	if (!find_user_files(&user))
+		snprintf(user.obstacle, sizeof user.obstacle, "there is no home directory");
+	else if (variable.size > 0)
+		snprintf(user.obstacle, sizeof user.obstacle, "%.*s is set", (int)variable.size, (const char *)variable.data);
+	else if (has_service())
+		snprintf(user.obstacle, sizeof user.obstacle, "this host has a mosaik service");
+	else if (is_foreign(user.path))
+		snprintf(user.obstacle, sizeof user.obstacle, "it belongs to another user");
+	return &user;
+}
+
+void host_config_mention(const struct common *common)
+{
+	if (common->host_config && common->host_config->is_users)
+		inform("using the network of '%s'", common->host_config->path);
 }

@@ -2,14 +2,19 @@
  * host_config.h - the configuration file of the host's service, as the default of the host's commands.
  *
  * Unlike the files of host_service.h, it exists while the daemon is stopped. Commands use only a few of its lines, and no
- * mistake in the file ends a command.
+ * mistake in the file ends a command. On a host without a service, the user's own file takes its place.
  */
 #ifndef CMD_HOST_CONFIG_H
 #define CMD_HOST_CONFIG_H
 
+#include <limits.h>
+
 #include "program/options/options.h"
 
 #define HOST_CONFIG_PROBLEM_SIZE 512
+#define USER_CONFIG_NAME "mosaik.conf"
+#define USER_SECRET_NAME "mosaik.secret"
+#define LEARNED_PEERS_NAME "learned-peers"
 
 enum host_config_state {
 	HOST_CONFIG_UNSET,      /* there is no file, or it sets up no service */
@@ -20,13 +25,14 @@ enum host_config_state {
 
 struct host_config {
 	const char *path;
+	bool is_users; /* the file of host_config_user */
 	enum host_config_state state;
 	char problem[HOST_CONFIG_PROBLEM_SIZE]; /* why the network is not known; empty for UNSET and READ */
 	struct id network;
 	enum secret_strength secret_strength;
 	char *network_file, *users_host_file, *data; /* absolute paths; NULL: no such line */
 	char *host_file; /* the daemon's, which need not exist: its line, or else the default; NULL: neither */
-	struct texts contacts; /* the valid peer lines other than exec: commands, and then the daemon's own address */
+	struct texts contacts; /* the valid peer lines other than exec: commands, the learned peers, and the daemon's own address */
 	char skipped[48];      /* for messages, to follow the path: names an invalid peer line; empty: none */
 	unsigned ways;         /* of the discover line: enum discover_way */
 };
@@ -38,7 +44,18 @@ enum host_membership {
 	HOST_HIDDEN_MEMBER /* a service is set up for this network or an unknown one, but its file is of no use to us */
 };
 
-/* Returns $MOSAIK_HOST_CONFIG, or the path of the packaged file. */
+/* $XDG_CONFIG_HOME/mosaik, by default under ~/.config, and the files in it. None of them need exist. */
+struct user_config {
+	char directory[PATH_MAX - 64], path[PATH_MAX], secret[PATH_MAX];
+	char obstacle[128]; /* why the file is ignored, to follow "because"; empty: it applies */
+};
+
+/* Judges the environment at the first call, so call it before a variable is changed. The result is valid until the exit. */
+const struct user_config *host_config_user(void);
+/* Prints a note if the network of the command comes from the user's file. */
+void host_config_mention(const struct common *common);
+
+/* Returns the path of the service's file: $MOSAIK_HOST_CONFIG, or the packaged one. */
 const char *host_config_path(void);
 /* Reads the file at the first call, and prints nothing. The result is valid until the process exits. */
 const struct host_config *host_config_get(void);

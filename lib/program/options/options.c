@@ -631,6 +631,13 @@ void options_require_network(const struct common *common)
 	if (common->has_network)
 		return;
 	const char *problem = host_config_get()->problem;
+	const struct user_config *user = host_config_user();
+
+	if (!*problem && !user->obstacle[0])
+		usage_error("no network given: join one with 'mosaik access join', create one with 'mosaik bootstrap --detach', "
+			    "or use --network-file FILE");
+	if (!*problem && access(user->path, F_OK) == 0)
+		usage_error("no network given: '%s' is ignored, because %s", user->path, user->obstacle);
 	usage_error("no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK; %s",
 		*problem ? problem : "'mosaik key network >FILE' creates one");
 }
@@ -707,6 +714,8 @@ static void settle_network(const struct parse *parse, struct common *common, boo
 	if (name == BY_LINE && file == BY_LINE)
 		usage_error("-n and --network-file cannot be used together");
 	common->has_network = name != BY_NOBODY || file != BY_NOBODY;
+	if (config && config->is_users && common->has_network)
+		config = NULL;
 	/* A child command inherits the path of the published secret, which disappears when the service stops. */
 	bool wants_host = !common->has_network || (from_file && published && strcmp(common->network_file, published) == 0);
 	if (takes_network && wants_host && take_host_network(common, config))

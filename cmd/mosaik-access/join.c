@@ -1,5 +1,5 @@
 /*
- * join.c - uses an invitation, and writes the files of join_files.h.
+ * join.c - uses an invitation, and writes the files of join_files.h. It passes a code on to join_code.h.
  *
  * The new key is stored before it is used, and the host file is written last. An interrupted join can therefore be repeated,
  * and an existing host file means that it has finished.
@@ -12,13 +12,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "mesh/access/code.h"
 #include "mesh/access/host_file.h"
 #include "mesh/access/invitation.h"
 #include "core/base/memory.h"
-#include "cmd/mosaik-access/join_files.h"
+#include "core/base/text.h"
+#include "cmd/mosaik-access/join_code.h"
 #include "cmd/mosaik-access/service_check.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "program/options/exit.h"
+#include "program/options/host_config.h"
 #include "program/options/notice.h"
 #include "program/options/key_file.h"
 #include "io/keys/key.h"
@@ -49,28 +52,46 @@ static const char *const hints[] = {
 	"'mosaik access invite' must still be running, and its UDP port must be reachable from here",
 	"behind a firewall or NAT, give invite the options -b and --advertise", NULL};
 
-/* Stops after a complete line, because a terminal sends no end of file. */
-static void read_invitation(struct invitation *invitation)
+/* A terminal sends no end of file. There, an invitation is one line, and a wrapped code ends at the latest with an empty one. */
+static bool is_complete(struct bytes text, bool is_terminal)
 {
-	uint8_t text[INPUT_MAX];
+	struct invitation invitation;
+
+	if (!text_ends_with(text, "\n"))
+		return false;
+	if (code_has_prefix(text))
+		return join_code_is_complete(text) || (is_terminal && text_ends_with(text, "\n\n"));
+	bool is_valid = invitation_parse(text, &invitation) == NULL;
+
+	memory_wipe(&invitation, sizeof invitation);
+	return is_terminal || is_valid;
+}
+
+static struct bytes read_input(uint8_t text[INPUT_MAX])
+{
 	size_t size = 0;
 	bool is_terminal = isatty(STDIN_FILENO);
 
 	if (is_terminal)
-		notice("paste the invitation, and press Enter");
-	while (size < sizeof text) {
-		ssize_t got = read(STDIN_FILENO, text + size, sizeof text - size);
+		notice("paste the invitation or code, and press Enter");
+	while (size < INPUT_MAX) {
+		ssize_t got = read(STDIN_FILENO, text + size, INPUT_MAX - size);
 
 		if (got < 0 && errno != EINTR)
 			fail(EXIT_IO, "invitation", NULL, "cannot read the invitation from stdin: %s", strerror(errno));
 		size += got > 0 ? (size_t)got : 0;
-		if (got == 0 ||
-			(got > 0 && text[size - 1] == '\n' &&
-				(is_terminal || invitation_parse(bytes_of(text, size), invitation) == NULL)))
+		if (got == 0 || (got > 0 && is_complete(bytes_of(text, size), is_terminal)))
 			break;
+		if (got > 0 && is_terminal)
+			notice("the code is incomplete; paste the rest, or press Enter");
 	}
-	const char *problem = invitation_parse(bytes_of(text, size), invitation);
-	memory_wipe(text, sizeof text);
+	return bytes_of(text, size);
+}
+
+static void parse_invitation(struct bytes text, struct invitation *invitation)
+{
+	const char *problem = invitation_parse(text, invitation);
+
 	if (!problem && !resolve_accepts(invitation->addresses))
 		problem = "the address at its end is not HOST:PORT";
 	if (problem)
@@ -222,7 +243,7 @@ static void announce(const struct join_state *join, const struct invitation_mess
 		notice("joined as '%s', serial %" PRIu32 ", with the key %s", certificate.name, certificate.serial, key);
 	if (grant->users_certificate.size > 0)
 		notice("the users' host file is '%s'", join->files.users.path);
-	if (!join->files.is_service)
+	if (join->files.place != JOIN_SERVICE)
 		notice("to use the network, give --network-file '%s' or set MOSAIK_NETWORK_FILE%s", join->files.network.path,
 			grant->peer_count > 0 ? "" : ", and name a peer with -p");
 }
@@ -238,7 +259,7 @@ static int take_answer(struct join_state *join, const struct bare_event *event)
 	}
 	if (answer.kind == INVITATION_REFUSAL && answer.refusal == INVITATION_OTHER_NETWORK) {
 		report("invitation", NULL, "'%s' has the secret of another network; %s. The invitation is still valid",
-			join->files.network.path, join->files.is_service ? "remove that secret" : "name a new file");
+			join->files.network.path, join->files.place == JOIN_SERVICE ? "remove that secret" : "name a new file");
 		return EXIT_CONFIG;
 	}
 	if (answer.kind == INVITATION_REFUSAL) {
@@ -302,38 +323,69 @@ static int contact_inviter(struct join_state *join)
 	return status;
 }
 
+static int use_invitation(struct join_state *join)
+{
+	join_files_check(&join->files, join->invitation.has_users);
+	take_key(join);
+	if (join->invitation.has_users)
+		derive_users_key(join);
+	refuse_existing_host_file(join);   /* another join may have finished while we read */
+	refuse_existing_users_file(join);
+	int status = contact_inviter(join);
+	if (!join->keeps_key)
+		(void)unlink(join->key_path);
+	close(join->key_lock);
+	if (status == EXIT_YES && join->files.place == JOIN_SERVICE)
+		service_check(&join->files);
+	return status;
+}
+
+static void check_operands(const struct access_settings *settings, char **operand)
+{
+	const char *obstacle = host_config_user()->obstacle;
+
+	for (char **word = operand; *word; word++) {
+		if (strstr(*word, INVITATION_PREFIX) || strstr(*word, CODE_PREFIX) || word > operand) {
+			options_hide(*word);
+			usage_error("give the invitation or code on stdin, where others cannot see it; the operand is a new file");
+		}
+	}
+	if (settings->service && operand[0])
+		usage_error("'join' needs either the path of a new network file or --service");
+	if (!settings->service && !operand[0] && *obstacle)
+		usage_error("'join' needs either the path of a new network file or --service: "
+			    "the user's configuration would be ignored, because %s", obstacle);
+}
+
 int join_run(const struct access_settings *settings, char **operand)
 {
 	struct join_state join = {.common = &settings->common,
 		.timeout = settings->common.has_timeout ? settings->common.timeout : ANSWER_TIMEOUT};
+	const bool is_for_user = !settings->service && !operand[0];
+	uint8_t room[INPUT_MAX];
+	int status = EXIT_YES;
 
-	for (char **word = operand; *word; word++) {
-		if (strstr(*word, INVITATION_PREFIX) || word > operand) {
-			options_hide(*word);
-			usage_error("give the invitation on stdin, where others cannot see it; the operand is a new file");
-		}
-	}
-	if (settings->service == (operand[0] != NULL))
-		usage_error("'join' needs either the path of a new network file or --service");
+	check_operands(settings, operand);
 	if (operand[0])
 		join_files_beside(operand[0], &join.files);
-	else
+	else if (settings->service)
 		join_files_of_service(&join.files);
-	refuse_existing_host_file(&join);
+	if (!is_for_user)
+		refuse_existing_host_file(&join);
 	notice_enable();
-	read_invitation(&join.invitation);
-	join_files_check(&join.files, join.invitation.has_users);
-	take_key(&join);
-	if (join.invitation.has_users)
-		derive_users_key(&join);
-	refuse_existing_host_file(&join);   /* another join may have finished while we read */
-	refuse_existing_users_file(&join);
-	int status = contact_inviter(&join);
-	if (!join.keeps_key)
-		(void)unlink(join.key_path);
-	close(join.key_lock);
-	if (status == EXIT_YES && join.files.is_service)
-		service_check(&join.files);
+	const struct bytes text = read_input(room);
+
+	if (is_for_user && invitation_parse(text, &join.invitation) == NULL)
+		usage_error("with an invitation, 'join' needs the path of a new network file or --service; it was not used");
+	if (is_for_user && join_code_is_complete(text))
+		join_files_of_user(&join.files);
+	if (is_for_user || code_has_prefix(text)) {
+		join_code_run(&join.files, text);
+	} else {
+		parse_invitation(text, &join.invitation);
+		status = use_invitation(&join);
+	}
+	memory_wipe(room, sizeof room);
 	memory_wipe(&join, sizeof join);
 	return status;
 }

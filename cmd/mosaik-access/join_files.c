@@ -19,6 +19,7 @@
 #include "program/options/host_config.h"
 #include "program/options/network_file.h"
 #include "program/options/options.h"
+#include "program/options/state_directory.h"
 #include "program/options/words.h"
 #include "node/node.h"
 #include "io/os/file.h"
@@ -63,7 +64,7 @@ void join_files_beside(const char *network_file, struct join_files *out)
 	read_existing(out);
 }
 
-/* ---- the service's configuration ---- */
+/* ---- a configuration ---- */
 
 /* A missing file counts as empty. */
 static void read_config(const char *path, struct buffer *text, struct word_list *words)
@@ -95,9 +96,51 @@ static void place(struct join_file *file, const struct word_list *words, const c
 
 	if (given && *given != '/')
 		fail(EXIT_CONFIG, "config", NULL, "the line '%s %s' in '%s' needs an absolute path", option, given,
-			host_config_path());
+			host_config_get()->path);
 	set_path(file, given ? given : directory, given ? "" : name);
 	file->option = given ? NULL : option;
+}
+
+static void read_configured_secret(struct join_files *files, const struct word_list *words)
+{
+	const char *inline_secret = value_of(words, "network");
+	struct id secret;
+
+	if (!inline_secret) {
+		read_existing(files);
+		return;
+	}
+	if (near_is_long_hex(inline_secret) || id_from_text(inline_secret, &secret) != OK)
+		fail(EXIT_CONFIG, "config", NULL, "the line 'network' in '%s' is invalid; remove it", files->peers.path);
+	files->existing = node_public_network(&secret);
+	files->network = files->peers;
+}
+
+/* The file of a service that already ran in the network keeps its meaning, and stays readable by the previous version. */
+static bool has_run_in_network(const struct join_files *files)
+{
+	return files->place == JOIN_SERVICE && !id_is_zero(&files->existing) && access(SERVICE_STATE, F_OK) == 0;
+}
+
+void join_files_of_user(struct join_files *out)
+{
+	const struct join_file own = {.user = (uid_t)-1, .group = (gid_t)-1, .mode = 0600};
+	const struct user_config *user = host_config_user();
+	struct buffer text = {};
+	struct word_list words;
+	char target[PATH_MAX];
+
+	if (state_directory_lock(user->directory) < 0)
+		fail(errno == EWOULDBLOCK ? EXIT_TEMPORARY : EXIT_IO, "storage", NULL, "cannot write to '%s': %s", user->directory,
+			errno == EWOULDBLOCK ? "another process is writing there" : strerror(errno));
+	*out = (struct join_files){.network = own, .peers = own, .place = JOIN_USER};
+	set_path(&out->peers, realpath(user->path, target) ? target : user->path, ""); /* a symbolic link stays one */
+	snprintf(out->learned_peers, sizeof out->learned_peers, "%s/" LEARNED_PEERS_NAME, user->directory);
+	read_config(out->peers.path, &text, &words);
+	place(&out->network, &words, "network-file", user->directory, "/" USER_SECRET_NAME);
+	read_configured_secret(out, &words);
+	words_fini(&words);
+	buffer_fini_secret(&text);
 }
 
 void join_files_of_service(struct join_files *out)
@@ -107,7 +150,6 @@ void join_files_of_service(struct join_files *out)
 	struct buffer text = {0};
 	struct word_list words;
 	struct stat about;
-	struct id secret;
 
 	if (geteuid() != 0)
 		fail(EXIT_REFUSED, "invitation", NULL, "--service changes the files of the service; run it as root");
@@ -118,7 +160,7 @@ void join_files_of_service(struct join_files *out)
 		.host = {.user = user->pw_uid, .group = user->pw_gid, .mode = 0600},
 		.users = shared,
 		.peers = shared,
-		.is_service = true};
+		.place = JOIN_SERVICE};
 	set_path(&out->peers, host_config_path(), "");
 	if (!realpath(directory_of(&out->peers, copy), directory) ||
 		(stat(out->peers.path, &about) == 0 && !S_ISREG(about.st_mode)))
@@ -131,15 +173,8 @@ void join_files_of_service(struct join_files *out)
 	place(&out->users, &words, "users-host-file", directory, "/users.host");
 	if (out->host.option) /* the daemon's default, which may exist */
 		set_path(&out->host, out->network.path, ".host");
-	const char *inline_secret = value_of(&words, "network");
-	if (inline_secret && (near_is_long_hex(inline_secret) || id_from_text(inline_secret, &secret) != OK))
-		fail(EXIT_CONFIG, "config", NULL, "the line 'network' in '%s' is invalid; remove it", out->peers.path);
-	if (inline_secret) {
-		out->existing = node_public_network(&secret);
-		out->network = out->peers;
-	} else {
-		read_existing(out);
-	}
+	read_configured_secret(out, &words);
+	snprintf(out->learned_peers, sizeof out->learned_peers, SERVICE_STATE "/" LEARNED_PEERS_NAME);
 	words_fini(&words);
 	buffer_fini(&text);
 }
@@ -157,7 +192,7 @@ static void require_writable(const struct join_file *file)
 
 void join_files_check(const struct join_files *files, bool has_users)
 {
-	if (!files->is_service)
+	if (files->place != JOIN_SERVICE)
 		return;
 	require_writable(&files->network);
 	require_writable(&files->host);
@@ -195,7 +230,7 @@ static void write_file(const struct join_file *file, struct bytes content)
 			.prepare = file->user == (uid_t)-1 ? NULL : set_owner,
 			.context = file});
 	if (error != 0)
-		fail(EXIT_IO, "storage", NULL, "cannot write '%s': %s; repeat this command while invite is still waiting",
+		fail(EXIT_IO, "storage", NULL, "cannot write '%s': %s; repeat this command, for an invitation while invite is still waiting",
 			file->path, strerror(error));
 }
 
@@ -209,13 +244,22 @@ static void put_line(struct buffer *out, const char *option, struct bytes value)
 	buffer_append(out, bytes_of_text("\n"));
 }
 
-/* The file of a service that already ran in the network keeps its meaning, and stays readable by the previous version. */
-static bool lacks_require_expect(const struct join_files *files, const struct word_list *words)
+static void put_flag(struct buffer *out, const struct word_list *words, const char *option)
 {
 	for (int i = 1; i < words->count; i++)
-		if (strcmp(words->word[i], "--require-expect") == 0)
-			return false;
-	return id_is_zero(&files->existing) || access(SERVICE_STATE, F_OK) != 0;
+		if (strcmp(words->word[i] + strlen("--"), option) == 0)
+			return;
+	buffer_append(out, bytes_of_text(option));
+	buffer_append(out, bytes_of_text("\n"));
+}
+
+static void put_roles(const struct join_files *files, const struct word_list *words, bool has_pool, struct buffer *out)
+{
+	if (has_pool)
+		put_flag(out, words, "pool");
+	put_flag(out, words, "require-expect");
+	if (has_pool && !value_of(words, "learned-peers"))
+		put_line(out, "learned-peers", bytes_of_text(files->learned_peers));
 }
 
 /* Appends the configuration with its missing lines. Peers that the administrator has chosen stay the only ones. */
@@ -231,11 +275,12 @@ static void put_config(const struct join_files *files, const struct join_content
 	if (out->size > 0 && out->data[out->size - 1] != '\n')
 		buffer_append(out, bytes_of_text("\n"));
 	put_line(out, files->network.option, bytes_of_text(files->network.path));
-	put_line(out, files->host.option, bytes_of_text(files->host.path));
+	if (content->host.size > 0)
+		put_line(out, files->host.option, bytes_of_text(files->host.path));
 	if (content->users.size > 0)
 		put_line(out, files->users.option, bytes_of_text(files->users.path));
-	if (lacks_require_expect(files, &words))
-		buffer_append(out, bytes_of_text("require-expect\n"));
+	if (!has_run_in_network(files))
+		put_roles(files, &words, content->host.size == 0, out);
 	const char *option = value_of(&words, "peer") ? NULL : "peer";
 	for (size_t start = 0, at = 0; at < content->peers.size; at++) {
 		if (content->peers.data[at] != '\n')
@@ -256,12 +301,12 @@ void join_files_write(const struct join_files *files, const struct join_content 
 
 	if (id_is_zero(&files->existing))
 		write_file(network, content->secret);
-	else if (files->is_service &&
+	else if (files->place == JOIN_SERVICE &&
 		(chown(network->path, network->user, network->group) != 0 || chmod(network->path, network->mode) != 0))
 		warn("cannot give '%s' to the group " SERVICE_USER ": %s", network->path, strerror(errno));
 	if (content->users.size > 0)
 		write_file(&files->users, content->users);
-	if (files->is_service) {
+	if (files->place != JOIN_BESIDE) {
 		put_config(files, content, &peers);
 	} else if (content->peers.size > 0) {
 		buffer_append(&peers, bytes_of_text(PEERS_FILE_HEADER "\n"));
@@ -269,6 +314,7 @@ void join_files_write(const struct join_files *files, const struct join_content 
 	}
 	if (peers.size > 0)
 		write_file(&files->peers, buffer_bytes(&peers));
-	write_file(&files->host, content->host);
+	if (content->host.size > 0)
+		write_file(&files->host, content->host);
 	buffer_fini(&peers);
 }

@@ -22,21 +22,24 @@ struct join_file {
 
 struct join_files {
 	struct join_file network, host, users;
-	struct join_file peers; /* the peers file, or the service's configuration */
+	struct join_file peers; /* the peers file, or the configuration */
 	struct id existing; /* the public id of the network that the host already has; zero: none */
-	bool is_service;
+	enum { JOIN_BESIDE, JOIN_SERVICE, JOIN_USER } place;
+	char learned_peers[PATH_MAX]; /* for that line of a configuration */
 };
 
 /* The texts of the files; borrowed. */
 struct join_content {
-	struct bytes secret, host;
-	struct bytes users; /* empty: none */
+	struct bytes secret;
+	struct bytes host, users; /* empty: none. Without a host file, a configuration also gets a pool */
 	struct bytes peers; /* one on each line */
 };
 
 void join_files_beside(const char *network_file, struct join_files *out);
 /* Uses the paths in the service's configuration, or else its directory. */
 void join_files_of_service(struct join_files *out);
+/* The same for the user's configuration. It creates the directory, which stays locked until the process exits. */
+void join_files_of_user(struct join_files *out);
 /* Checks that the files can be written and will be complete, before the invitation is used. */
 void join_files_check(const struct join_files *files, bool has_users);
 /* Writes the host file last. It can be repeated after an interruption. */

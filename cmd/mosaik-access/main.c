@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cmd/mosaik-access/subcommands.h"
+#include "program/options/host_config.h"
 #include "program/options/printed.h"
 
 /* The environment may already name the network file that join is about to create, so join must not read it. */
@@ -13,8 +14,10 @@ static void ignore_network_if_joining(char **argv)
 
 	for (char **word = argv + 1; *word && !route; word++)
 		route = (const void *)options_find_subcommand(&command, *word);
-	if (route && route->run == join_run)
-		unsetenv("MOSAIK_NETWORK_FILE");
+	if (!route || route->run != join_run)
+		return;
+	(void)host_config_user(); /* the variable also keeps commands from using the user's file */
+	unsetenv("MOSAIK_NETWORK_FILE");
 }
 
 int main(int argc, char **argv)

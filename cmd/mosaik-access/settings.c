@@ -31,7 +31,7 @@ static const struct access_row subcommands[] = {
 	{{"invite", "CA NAME", "print an invitation, and wait for the new host", .options = "allow advertise users"},
 		invite_run, 2, 2, "a CA directory and a host name"},
 	/* join refuses further operands itself, without printing them. */
-	{{"join", "FILE|--service", "use the invitation on stdin; write a network file", .options = "service"}, join_run, 0,
+	{{"join", "[FILE|--service]", "join with the code or invitation on stdin", .options = "service"}, join_run, 0,
 		INT_MAX, "the path of a new network file"},
 	{{"hosts", "CA", "list certificates, and peers that have none", .options = "json columns"}, hosts_run, 1, 1,
 		"a CA directory"},

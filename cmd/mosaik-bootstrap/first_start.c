@@ -179,18 +179,18 @@ static bool is_online(const struct group *group)
 	return group && group_role(group).is_online;
 }
 
-bool first_start_turn(struct first_start *first, msec now, struct served_store *registry, const struct lock_service *locks)
+bool first_start_turn(struct first_start *first, msec now, struct served_store *registry, struct lock_service *locks)
 {
 	if (first->phase == FIRST_START_OVER)
 		return false;
-	struct group *pool = stores_group(registry), *lock_group = lock_service_member(locks);
+	struct group *pool = stores_group(registry);
 	const bool is_founding = first->phase == FIRST_START_FOUNDING;
 
 	if (is_founding && pool && group_role_skip_settling(pool, now))
 		stores_wake(registry);
-	if (is_founding && lock_group)
-		(void)group_role_skip_settling(lock_group, now);
-	if (!is_online(pool) || (locks && !is_online(lock_group)))
+	if (is_founding)
+		lock_service_skip_waits(locks, now);
+	if (!is_online(pool) || (locks && !is_online(lock_service_member(locks))))
 		return false;
 	int error = unlink(first->marker) == 0 || errno == ENOENT ? directory_sync(host_config_user()->directory) : errno;
 

@@ -35,6 +35,6 @@ void first_start_init(struct first_start *first, struct bootstrap_settings *sett
  * Call it before the turns of both groups. Either may be NULL. Returns true once, when FIRST_START_FOUNDING ends: the caller
  * must then withdraw that --expect.
  */
-bool first_start_turn(struct first_start *first, msec now, struct served_store *registry, const struct lock_service *locks);
+bool first_start_turn(struct first_start *first, msec now, struct served_store *registry, struct lock_service *locks);
 
 #endif

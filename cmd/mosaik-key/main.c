@@ -189,19 +189,34 @@ void ticket_run(const struct key_settings *settings, char **operand, struct keyp
 	print_ticket(settings, pair, &subject);
 }
 
+/* The environment may already name the file that `network` is about to create, so only `code` gets the common options. */
+static struct command command_for(char **argv)
+{
+	struct command chosen = command;
+	const struct key_row *verb = NULL;
+
+	for (char **word = argv + 1; *word && !verb; word++)
+		verb = (const void *)options_find_subcommand(&command, *word);
+	if (verb && verb->run != code_run)
+		chosen.common = NULL;
+	return chosen;
+}
+
 int main(int argc, char **argv)
 {
 	struct key_settings settings = settings_defaults;
-	int first = options_parse(&command, argc, argv, &settings), count = argc - first - 1;
+	const struct command chosen = command_for(argv);
+	int first = options_parse(&chosen, argc, argv, &settings), count = argc - first - 1;
 	const struct key_row *verb = (const void *)options_subcommand(&command, argv[first]);
 	struct keypair pair;
 
 	if (count > verb->operands_max)
-		usage_error("unexpected operand '%s'; give only one file", argv[first + 1 + verb->operands_max]);
+		usage_error("unexpected operand '%s'%s", argv[first + 1 + verb->operands_max],
+			verb->operands_max > 0 ? "; give only one file" : "");
 	if (count < verb->operands_min)
 		usage_error("%s needs %s", verb->row.name, verb->needs);
 	verb->run(&settings, argv + first + 1, &pair);
 	memory_wipe(&pair, sizeof pair);
-	options_free(&command, &settings);
+	options_free(&chosen, &settings);
 	return EXIT_YES;
 }

@@ -1,5 +1,5 @@
 /*
- * settings.c - the options of mosaik-key: all are about tickets. The program uses files only, no network.
+ * settings.c - the options of mosaik-key: its own are about tickets. Only `code` uses a network.
  */
 #include "cmd/mosaik-key/settings.h"
 
@@ -16,6 +16,11 @@ static const struct option_row rows[] = {
 const struct key_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER), .expires = EXPIRES_DEFAULT};
 
 static const struct key_row subcommands[] = {
+	{{"code", "", "print the code with which another host joins",
+		.options = "network network-file peer bind no-local discover quiet verbose",
+		.page = "Print the network's secret and the addresses of its daemons as one word, for\n"
+			"'mosaik access join'. Protect it like the secret."},
+		code_run, 0, 0, NULL},
 	{{"gen", "[FILE|-]", "generate a key; with FILE, print its peer id",
 		.options = "",
 		.page = "Generate a key, and print it. With FILE, create that file with mode 0600, and\n"
@@ -60,5 +65,7 @@ const struct command command = {
 	.options = rows,
 	.subcommands = &subcommands[0].row,
 	.subcommand_size = sizeof subcommands[0],
+	.common = "network network-file peer bind no-local discover quiet verbose",
+	.network_optional = true,
 	.check = check,
 };

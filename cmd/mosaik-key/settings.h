@@ -7,7 +7,7 @@
 #include "program/options/options.h"
 
 struct key_settings {
-	struct common common;      /* mosaik-key takes none of these options */
+	struct common common;      /* only for `code` */
 	msec expires;              /* how long a ticket is valid, from now on */
 	const char *issuer;        /* its "iss"; NULL: none */
 	struct texts audiences;    /* its "aud" */
@@ -17,7 +17,7 @@ struct keypair;
 
 /* operand: ends with NULL. *pair: for the key, which the caller wipes. Exits after an error. */
 typedef void key_run(const struct key_settings *settings, char **operand, struct keypair *pair);
-key_run gen_run, pub_run, network_run, ticket_run;
+key_run gen_run, pub_run, network_run, code_run, ticket_run;
 
 struct key_row {
 	struct subcommand row;

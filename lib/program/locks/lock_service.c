@@ -493,6 +493,12 @@ struct group *lock_service_member(const struct lock_service *lock_service)
 	return lock_service ? lock_service->participant.group : NULL;
 }
 
+void lock_service_skip_waits(struct lock_service *lock_service, msec now)
+{
+	if (lock_service_member(lock_service) && group_role_skip_settling(lock_service->participant.group, now))
+		lock_service->server.opens_at_once = !group_role(lock_service->participant.group).has_entries;
+}
+
 void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas)
 {
 	if (lock_service)

@@ -109,6 +109,8 @@ static void read_contacts(const struct word_list *lines, struct host_config *con
 	}
 	if (learned)
 		add_learned(learned, out);
+	if (!bind && config->is_users)
+		return; /* the rendezvous has the address of the user's own daemon, which may have another port */
 	if (host_parse_bind(bind ? bind : DEFAULT_BIND, &own) != OK || own.port == 0)
 		return;
 	if (address_is_wildcard(&own))

@@ -191,6 +191,9 @@ static bool lead(struct lock_server *server, msec now, struct group *group)
 		lock_clock_stop(&server->clock);
 		return false;
 	}
+	if (server->opens_at_once && server->clock.pause == 0)
+		server->clock.open_at = now;
+	server->opens_at_once = false;
 	while (lock_clock_next(&server->clock, now, group_state(group), &command)) {
 		if (command.verb == LOCK_EXPIRE && command.renewals == 0 && can_revoke(server, group))
 			command.verb = LOCK_REVOKE;

@@ -43,6 +43,7 @@ struct lock_server {
 	uint64_t pause_committed;           /* how many of them are committed */
 	bool has_raised_token;              /* that attempt is committed, and was for the token only */
 	bool is_draining;                   /* set by the owner: the server gives up its vote (group_drain.h) */
+	bool opens_at_once; /* set by the owner if the network has never granted a lock, so no holder can reclaim one */
 	bool is_suspended;                  /* see lock_server_suspend */
 	bool is_leaving;
 	msec leave_by;

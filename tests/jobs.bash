@@ -145,7 +145,7 @@ job_bats() {
 	: >"$tap"
 	watch "$tap" "$home" &
 	watcher=$!
-	HOME=$home MOSAIK_RUNTIME_DIR=$home/run XDG_STATE_HOME=$home/state TMPDIR=$home/tmp MOSAIK_TEST_RUN=$home \
+	HOME=$home XDG_CONFIG_HOME=$home/.config MOSAIK_RUNTIME_DIR=$home/run XDG_STATE_HOME=$home/state TMPDIR=$home/tmp MOSAIK_TEST_RUN=$home \
 		limit "$bats_limit" bats --tap --print-output-on-failure "$1" </dev/null >"$tap" 2>&1
 	status=$?
 	kill "$watcher"

@@ -14,6 +14,7 @@
 #include "io/locate/mdns_child.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
+#include "program/locks/lock_service_own.h"
 #include "program/options/discover.h"
 #include "program/options/host_config.h"
 #include "program/options/network_file.h"

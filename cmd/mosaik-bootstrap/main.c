@@ -31,7 +31,7 @@
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/mosaik-bootstrap/users_watch.h"
-#include "program/locks/lock_service.h"
+#include "program/locks/lock_service_own.h"
 #include "program/options/host_service.h"
 #include "program/options/key_file.h"
 #include "program/options/notice.h"
@@ -461,13 +461,14 @@ static void keep_locks(struct bootstrap *bootstrap)
 	if (settings->serve.count == 0)
 		options.replicas = (uint8_t)settings->expect;
 	options.requires_expect = settings->requires_expect;
-	options.is_permanent = settings->learned_peers != NULL;
 	options.drain = drain_mode(bootstrap->drain);
 	if (has_lasting_key(bootstrap)) {
 		options.above = settings->data ? settings->data : home;
 		options.earlier = settings->data ? home : NULL;   /* earlier versions ignored --data here */
 	}
 	bootstrap->keeper = lock_service_open(&bootstrap->session, NULL, &options);
+	if (settings->learned_peers)
+		lock_service_set_permanent(bootstrap->keeper);
 }
 
 /* ---- stores ---- */

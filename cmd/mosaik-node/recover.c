@@ -181,8 +181,8 @@ static void find_leaders(struct host_recovery *run)
 
 	if (client.common.host_config && client.common.peers.count == 0 && client.common.host_config->skipped[0])
 		fail(EXIT_CONFIG, "config", NULL,
-			"cannot ask the peers of '%s'%s which stores have a quorum. Nothing was changed", host_config_path(),
-			client.common.host_config->skipped);
+			"cannot ask the peers of '%s'%s which stores have a quorum. Nothing was changed",
+			client.common.host_config->path, client.common.host_config->skipped);
 	/* Root can read the daemon's key only after take_directory. */
 	if (client.common.identity_path && stat(client.common.identity_path, &key) == 0 && key.st_uid != geteuid())
 		client.common.identity_path = NULL;

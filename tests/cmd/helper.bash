@@ -74,6 +74,7 @@ setup_network() {
 	trace_failures_only
 	export MOSAIK_NETWORK="test-$BATS_SUITE_TEST_NUMBER-$$-$RANDOM"
 	export MOSAIK_RUNTIME_DIR="$BATS_TEST_TMPDIR/run" XDG_STATE_HOME="$BATS_TEST_TMPDIR/state"
+	export XDG_CONFIG_HOME="$BATS_TEST_TMPDIR/config"
 	export MOSAIK_BIND="${MOSAIK_BIND:-127.0.0.1:0}"
 	children=()
 	[ -z "${SANITIZER_LOG:-}" ] || sanitizers_report_to "$SANITIZER_LOG.test-$BATS_SUITE_TEST_NUMBER"
@@ -161,6 +162,22 @@ ready_before() {
 	pid=$!
 	children+=("$pid")
 	read -r -t "$(scaled 60)" _ <"$fifo" || { echo "not ready: $*" >&2; return 1; }
+}
+
+# use_own_config: from now on nothing names a network, so the programs use the user's configuration file. It skips the test
+# where they would use the machine's service instead.
+use_own_config() {
+	[[ ! -e /etc/mosaik && ! -e /var/lib/mosaik ]] || skip "this machine has the packaged service"
+	unset MOSAIK_NETWORK MOSAIK_HOST_CONFIG
+}
+
+# adopt_detached FILE...: the files have the messages of `bootstrap --detach`. Teardown ends these daemons; $pid is the last.
+adopt_detached() {
+	local found
+	mapfile -t found < <(grep -aho 'to stop it, run: kill [0-9]*' "$@" | tr -dc '0-9\n')
+	[ ${#found[@]} -gt 0 ] || return
+	children+=("${found[@]}")
+	pid=${found[-1]}
 }
 
 # status_of PID: waits for a child of this shell, bounded, and sets $exit_status.

@@ -90,7 +90,7 @@ works() {
 	grep -F 'notice: started' "$(sed -n "s/.*logs to '\(.*\)';.*/\1/p" start.err)"
 	[ "$(ls -A "$config" | xargs)" = 'mosaik.conf mosaik.secret' ]
 	as a mosaik stream create events --keep 1M
-	echo tea | as a mosaik produce -R events
+	echo tea | as a mosaik produce --replicated events
 	[ "$(as a mosaik consume --to end events)" = tea ]
 	for command in 'status' 'catalog doctor' 'group lock job -- true'; do
 		# shellcheck disable=SC2086

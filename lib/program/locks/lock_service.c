@@ -14,6 +14,7 @@
 #include "program/locks/lock_bootstrap.h"
 #include "program/locks/lock_directory.h"
 #include "program/locks/lock_notes.h"
+#include "program/locks/lock_service_own.h"
 #include "program/host/participant_data.h"
 #include "disk/raftlog/store.h"
 #include "io/os/disk_wait.h"
@@ -447,8 +448,7 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	lock_service->may_bootstrap = may_bootstrap(lock_service, how);
 	lock_service->bootstrap = (struct lock_bootstrap){.server = &lock_service->server,
 		.options = {.replicas = options->replicas, .requires_expect = options->requires_expect},
-		.check_at = MSEC_NEVER,
-		.has_advised = options->is_permanent && options->requires_expect};
+		.check_at = MSEC_NEVER};
 	if (lock_service->may_bootstrap && !how) /* with `lock --expect`, the user has stated how many servers suffice */
 		lock_service->bootstrap.session = session;
 	lock_service->reopen_at = MSEC_NEVER;
@@ -459,8 +459,6 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 		lock_service->data = memory_copy_text(options->data);
 	lock_service->locks_directory = lock_service->directory_fd >= 0;
 	read_record(lock_service);
-	if (options->is_permanent)
-		lock_server_named(&lock_service->server);
 	wanted = options_of(lock_service);
 	lock_service->is_drained = options->drain == DRAIN_COMPLETE;
 	if (!lock_service->is_drained)
@@ -491,6 +489,14 @@ struct lock_service *lock_service_open_beside(const struct participant *first)
 struct group *lock_service_member(const struct lock_service *lock_service)
 {
 	return lock_service ? lock_service->participant.group : NULL;
+}
+
+void lock_service_set_permanent(struct lock_service *lock_service)
+{
+	if (!lock_service)
+		return;
+	lock_server_named(&lock_service->server);
+	lock_service->bootstrap.has_advised = lock_service->bootstrap.options.requires_expect; /* it cannot bootstrap again */
 }
 
 void lock_service_skip_waits(struct lock_service *lock_service, msec now)

@@ -27,7 +27,6 @@ struct lock_service_options {
 	uint8_t expect;        /* lock servers required before the first grant; 0 means 1 */
 	uint8_t replicas;      /* the largest --expect of the node and its stores: see lock_founding.h */
 	bool requires_expect;  /* while `replicas` is 0, only join a lock group */
-	bool is_permanent;     /* even if no other server names it; the owner dials the others itself */
 	enum drain_mode drain; /* at the start */
 	bool owner_stops;      /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */
 };

@@ -23,6 +23,7 @@
 #include "program/options/exit.h"
 #include "program/options/printed.h"
 #include "program/options/secret_output.h"
+#include "program/stdio/progress.h"
 #include "io/os/file.h"
 
 #define FILE_MODE 0600
@@ -35,6 +36,8 @@ struct backup_output {
 	int directory;
 	char name[PATH_MAX + sizeof PARTIAL];     /* in `directory`, after symbolic links */
 	char temporary[64];      /* its present name in `directory`; "": none */
+	struct progress progress;
+	uint64_t written; /* bytes */
 };
 
 static int report_failure(const struct backup_output *output)
@@ -119,7 +122,7 @@ static bool redirect_stdout(const char *path)
 	return fd >= 0 && (fd == STDOUT_FILENO || (dup2(fd, STDOUT_FILENO) >= 0 && close(fd) == 0));
 }
 
-struct backup_output *backup_output_open(const char *path)
+struct backup_output *backup_output_open(const struct common *common, const char *path)
 {
 	struct backup_output *output = memory_new(sizeof *output);
 	struct stat about;
@@ -127,6 +130,7 @@ struct backup_output *backup_output_open(const char *path)
 	int status;
 
 	*output = (struct backup_output){.path = path, .fd = -1, .directory = -1};
+	output->progress = progress_begin(common, -1, progress_clock());
 	signal(SIGXFSZ, SIG_IGN);
 	if (strcmp(path, "-") != 0 && strcmp(path, "/dev/stdout") != 0)
 		is_open = stat(path, &about) == 0 && !S_ISREG(about.st_mode) ? redirect_stdout(path) : create_file(output);
@@ -156,6 +160,8 @@ int backup_output_write(struct backup_output *output, struct remote *remote, str
 	} else {
 		status = printed_at_once(buffer_bytes(data)) ? EXIT_YES : printed_not(errno);
 	}
+	output->written += data->size;
+	progress_show_bytes(&output->progress, progress_clock(), output->written);
 	buffer_clear(data);
 	return status;
 }
@@ -290,6 +296,7 @@ void backup_output_remove_partial(const struct backup_output *output, const stru
 
 void backup_output_free(struct backup_output *output)
 {
+	progress_end(&output->progress);
 	if (output->temporary[0] != '\0')
 		(void)unlinkat(output->directory, output->temporary, 0);
 	if (output->fd >= 0) {

@@ -10,9 +10,12 @@
 struct backup_output;
 
 /* path: "-" is stdout; borrowed. If it cannot be used, or is a file but no backup, prints an error and exits. */
-struct backup_output *backup_output_open(const char *path);
+struct backup_output *backup_output_open(const struct common *common, const char *path);
 bool backup_output_has_earlier(const struct backup_output *output); /* FILE or FILE.partial exists */
-/* Writes and clears *data. remote: a link to keep alive meanwhile, or NULL. This and the next two return the exit status. */
+/*
+ * Writes and clears *data, and shows the progress. remote: a link to keep alive meanwhile, or NULL.
+ * This and the next two return the exit status.
+ */
 int backup_output_write(struct backup_output *output, struct remote *remote, struct buffer *data);
 /* Compares the stores that were saved with the backup that would be replaced, and reports each one that would be lost. */
 int backup_output_compare(const struct backup_output *output, const struct backup *saved);

@@ -32,6 +32,7 @@ struct job {
 	int settings_status; /* EXIT_DEADLINE: one of those may lack its saved settings */
 	uint64_t unmeasured; /* see disks_have_room */
 	bool has_full_disk;    /* on a replica of one of the stores */
+	struct progress *progress; /* counts bytes of the saved content */
 };
 
 /* ---- matching saved stores to served ones ---- */
@@ -183,8 +184,8 @@ static void limit_stall(const struct common *common, struct remote *remote)
 }
 
 /* Sends commands until the restore ends or reaches the step `until`. */
-static void send_until(const struct common *common, struct remote *remote, struct backup_restore *restore,
-	enum restore_step until)
+static void send_until(const struct job *job, struct remote *remote, const struct backup_store *saved,
+	struct backup_restore *restore, enum restore_step until)
 {
 	remote_set_idempotent(remote, true);
 	while (restore->step != RESTORE_STEP_FINISHED && restore->step != RESTORE_STEP_END && restore->step != until) {
@@ -193,12 +194,13 @@ static void send_until(const struct common *common, struct remote *remote, struc
 		struct restore_reply reply;
 		msec send_at;
 
-		limit_stall(common, remote);
+		limit_stall(&job->settings->common, remote);
 		reply.reason = remote_ask(remote, &request, &answer);
 		reply.result = answer.bytes;
 		reply.position = answer.position;
 		reply.was_repeated = remote_was_repeated(remote);
 		send_at = backup_restore_reply(restore, remote_now(remote), &reply);
+		progress_show_bytes(job->progress, remote_now(remote), saved->content.size - restore->unsent.size);
 		if (send_at > remote_now(remote))
 			(void)remote_move(remote);
 		while (remote_now(remote) < send_at && remote_wait(remote, false, send_at))
@@ -296,12 +298,12 @@ static int check_loss(const struct job *job, struct remote *remote, const struct
 static int send_all(const struct job *job, struct remote *remote, const struct backup_store *saved,
 	struct backup_restore *restore)
 {
-	send_until(&job->settings->common, remote, restore, RESTORE_STEP_COMMIT);
+	send_until(job, remote, saved, restore, RESTORE_STEP_COMMIT);
 	int status = restore->step == RESTORE_STEP_COMMIT ? check_loss(job, remote, saved) : EXIT_YES;
 
 	if (status != EXIT_YES)
 		backup_restore_cancel(restore);
-	send_until(&job->settings->common, remote, restore, RESTORE_STEP_END);
+	send_until(job, remote, saved, restore, RESTORE_STEP_END);
 	return status;
 }
 
@@ -368,7 +370,7 @@ static int replace_collection(struct job *job, const struct backup_store *saved,
 static int replace_content(struct job *job, const struct backup_store *saved, const struct backup_target *target)
 {
 	uint64_t version = 0;
-	struct restore_plan plan = {0};
+	struct restore_plan plan = {.progress = job->progress};
 	bool is_stream = saved->shape.kind == BACKUP_STREAM;
 	int status = is_stream ? streams_plan(job->settings, saved, target, &plan) : EXIT_YES;
 
@@ -435,11 +437,31 @@ static int restore_store(struct job *job, const struct backup_store *original)
 	return status;
 }
 
+/* Returns the exit status. */
+static int restore_stores(struct job *job)
+{
+	const struct backup *backup = job->request.backup;
+	int status = EXIT_YES;
+
+	for (size_t i = 0; i < backup->count; i++)
+		if (backup_is_requested(&job->request, &backup->store[i]))
+			job->progress->total += backup->store[i].content.size;
+	for (size_t i = 0; i < backup->count; i++) {
+		status = worse(status, restore_store(job, &backup->store[i]));
+		if (backup_is_requested(&job->request, &backup->store[i]))
+			job->progress->earlier += backup->store[i].content.size;
+	}
+	progress_end(job->progress);
+	return status;
+}
+
 int restore_run(const struct backup_settings *settings, const char *path, const struct texts *names)
 {
 	struct backup_input input;
 	struct id *keys = memory_new((settings->keys.count + 1) * sizeof *keys);
+	struct progress progress = progress_begin(&settings->common, -1, progress_clock());
 	struct job job = {.settings = settings,
+		.progress = &progress,
 		.request = {.backup = &input.backup,
 			.operand = names->text,
 			.operands = names->count,
@@ -466,8 +488,7 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 	if (settings->creates)
 		status = missing_create(settings, &job.request, &job.created, &job.uncreated);
 	find_targets(&job, path);
-	for (size_t i = 0; i < input.backup.count; i++)
-		status = worse(status, restore_store(&job, &input.backup.store[i]));
+	status = worse(status, restore_stores(&job));
 	status = worse(status, job.settings_status);
 	id_table_fini(&job.created);
 	id_table_fini(&job.uncreated);

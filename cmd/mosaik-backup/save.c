@@ -308,7 +308,7 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 	if (strpbrk(path, "/.") == NULL && strcmp(path, "-") != 0 && stores_have(&stores, path))
 		usage_error("'%s' is a store, but the first operand is the backup file; for a file of this name, use ./%s",
 			path, path);
-	saver.output = backup_output_open(path);
+	saver.output = backup_output_open(&settings->common, path);
 	saver.is_key_used = memory_new((settings->keys.count + 1) * sizeof *saver.is_key_used);
 	status = save_stores(&saver, names, &stores);
 	if (saver.saved.count > 0 && saver.output_status == EXIT_YES) {

@@ -196,6 +196,8 @@ static int upload(const struct common *common, struct remote *remote, const stru
 		}
 		if (reply.reason == OK)
 			step = backup_stream_restore_result(&restore, reply.result);
+		progress_show_bytes(plan->progress, remote_now(remote),
+			saved->content.size - restore.unsent.items.size - restore.unsent.pages.size - restore.page.size);
 	}
 	backup_stream_restore_fini(&restore);
 	if (step == STREAM_RESTORE_DONE)

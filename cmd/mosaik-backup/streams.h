@@ -5,6 +5,7 @@
 #include "client/backup/backup_stream.h"
 #include "cmd/mosaik-backup/output.h"
 #include "cmd/mosaik-backup/stores.h"
+#include "program/stdio/progress.h"
 
 /* A failure of the output ends it early, and sets only *output_status. */
 int streams_save(const struct common *common, struct remote *remote, struct backup_save *section, struct backup_output *output,
@@ -13,6 +14,7 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 struct restore_plan {
 	struct saved_stream stream; /* borrows from the backup */
 	struct restore_forecast forecast;
+	struct progress *progress; /* set by the caller; counts bytes of the saved content */
 };
 
 /* Finds out what the target would store, and leaves it unchanged. saved: from backup_input_open. */

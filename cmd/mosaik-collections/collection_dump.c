@@ -7,12 +7,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "program/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "program/values/values_state.h"
 #include "program/host/archive_load.h"
 #include "program/options/printed.h"
+#include "program/stdio/progress.h"
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */
 
@@ -21,6 +23,8 @@ struct dumper {
 	struct collection_pages pages;
 	struct remote *remote;   /* NULL: an archive is read */
 	struct buffer output;
+	struct progress progress;
+	struct progress_now printed;
 	int status;        /* of stdout */
 };
 
@@ -32,12 +36,16 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	values_entry_open(&dumper->shape, part, &dumper->output);
 	values_state_add(&dumper->shape, &dumper->pages.state, &dumper->output);
 	buffer_append(&dumper->output, bytes_of_text("}\n"));
-	if (dumper->status == EXIT_YES && dumper->output.size >= PRINT_AT)
-		dumper->status = dumper->remote ? collection_print_page(dumper->remote, &dumper->output)
-						: collection_print(&dumper->output);
+	dumper->printed.records++;
+	if (dumper->status != EXIT_YES || dumper->output.size < PRINT_AT)
+		return;
+	dumper->printed.bytes += dumper->output.size;
+	dumper->status = dumper->remote ? collection_print_page(dumper->remote, &dumper->output)
+					: collection_print(&dumper->output);
+	progress_show(&dumper->progress, progress_clock(), &dumper->printed);
 }
 
-static void dumper_init(struct dumper *dumper, enum collection_kind kind, const char *prefix)
+static void dumper_init(struct dumper *dumper, enum collection_kind kind, const struct collection_settings *settings)
 {
 	*dumper = (struct dumper){.shape.kind = kind,
 		.pages = {.shape = &dumper->shape,
@@ -45,7 +53,8 @@ static void dumper_init(struct dumper *dumper, enum collection_kind kind, const 
 			.with_states = collection_has(kind, PART_KEY),
 			.entry = on_entry,
 			.self = dumper,
-			.prefix = prefix ? bytes_of_text(prefix) : bytes_of(NULL, 0)},
+			.prefix = settings->prefix ? bytes_of_text(settings->prefix) : bytes_of(NULL, 0)},
+		.progress = progress_begin(&settings->common, STDOUT_FILENO, progress_clock()),
 		.status = EXIT_YES};
 }
 
@@ -89,11 +98,12 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	struct dumper dumper;
 	int status;
 
-	dumper_init(&dumper, invocation->kind, invocation->settings->prefix);
+	dumper_init(&dumper, invocation->kind, invocation->settings);
 	dumper.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &dumper.shape);
 	status = collection_check_prefix(invocation->settings, &dumper.shape);
 	while (status == EXIT_YES && dumper.status == EXIT_YES)
 		status = collection_read_page(dumper.remote, invocation->settings, &dumper.pages);
+	progress_end(&dumper.progress);
 	if (status == EXIT_NO)
 		status = finish(invocation, &dumper);
 	status = remote_free(dumper.remote, dumper.status != EXIT_YES ? dumper.status : status);
@@ -134,7 +144,7 @@ int collection_dump_archive(enum collection_kind kind, const struct collection_s
 	struct dumper dumper;
 	void *view = NULL;
 
-	dumper_init(&dumper, kind, settings->prefix);
+	dumper_init(&dumper, kind, settings);
 	archive_load(&(struct archive_request){settings->archive, collection_kind_name(kind), make_state, &dumper.shape},
 		&replica);
 	dumper.status = collection_check_prefix(settings, &dumper.shape);
@@ -146,6 +156,7 @@ int collection_dump_archive(enum collection_kind kind, const struct collection_s
 		buffer_clear(&query);
 		buffer_clear(&answer);
 	}
+	progress_end(&dumper.progress);
 	if (dumper.status == EXIT_YES)
 		dumper.status = printed_whole(collection_print(&dumper.output));
 	if (view)

@@ -18,6 +18,7 @@
 #include "cmd/mosaik-collections/job_report.h"
 #include "cmd/mosaik-collections/limit_advice.h"
 #include "cmd/mosaik-collections/subcommands.h"
+#include "program/stdio/progress.h"
 #include "program/values/collection_input.h"
 #include "stores/collections/cell_wire.h"
 #include "stores/collections/lease.h"
@@ -55,6 +56,8 @@ struct loader {
 	struct buffer command;       /* scratch space for its encoding */
 	batch_encoder *encode;
 	struct write_pipeline pipeline;
+	struct progress progress;
+	struct progress_now sent;
 	uint64_t refused;            /* entries that a full queue rejected */
 	uint64_t present;            /* jobs that were not stored because the queue has their keys, without --if-absent */
 	unsigned conditions;         /* enum pqueue_condition */
@@ -112,6 +115,8 @@ static bool send_batch(struct loader *loader)
 			add_conditions(loader);
 		write_pipeline_add(&loader->pipeline, loader->first_line, loader->last_line, loader->entries,
 			buffer_bytes(&loader->command));
+		loader->sent.records += loader->entries;
+		loader->sent.bytes += loader->command.size;
 		buffer_clear(&loader->sequence);
 		buffer_clear(&loader->command);
 		loader->entries = 0;
@@ -337,7 +342,8 @@ static int load(struct loader *loader)
 			(void)send_batch(loader);
 		if (loader->ended && write_pipeline_is_empty(pipeline))
 			return loader->status;
-	} while (remote_wait(loader->remote, true, MSEC_NEVER));
+		progress_show(&loader->progress, remote_now(loader->remote), &loader->sent);
+	} while (remote_wait(loader->remote, true, loader->progress.due));
 	return report_load_failure(loader, ERROR_CANCELLED);
 }
 
@@ -433,6 +439,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 	if (invocation->kind == COLLECTION_PQUEUE && !loader.removes)
 		loader.conditions = verb_conditions(&options) | (settings->push.replace ? 0u : PQUEUE_IF_ABSENT);
 	if (status == EXIT_YES) {
+		loader.progress = progress_begin_input(&settings->common, remote_started(loader.remote));
 		loader.input = collection_input_open(
 			&(struct collection_input_options){.loop = runtime_loop(remote_runtime(loader.remote)),
 				.shape = &loader.shape,
@@ -441,6 +448,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 				.keeps_first = (loader.conditions & PQUEUE_IF_ABSENT) != 0,
 				.has_nul = loader.has_keys && invocation->settings->common.null});
 		status = load(&loader);
+		progress_end(&loader.progress);
 		if (status == EXIT_YES)
 			collection_input_summarize(loader.input);
 		status = report_result(&loader, status);

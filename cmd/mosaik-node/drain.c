@@ -7,12 +7,13 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "core/base/minmax.h"
 #include "program/host/daemon_directory.h"
 #include "program/host/drain_marker.h"
 #include "program/options/exit.h"
+#include "program/stdio/progress.h"
 
 #define POLL_EVERY 50 /* msec */
 
@@ -21,14 +22,6 @@ struct marker_run {
 	int directory;
 	msec deadline;
 };
-
-static msec clock_msec(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (msec)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static _Noreturn void fail_storage(const struct marker_run *run, int error)
 {
@@ -47,7 +40,7 @@ static void open_run(struct marker_run *run, const struct node_settings *setting
 	msec timeout = settings->common.timeout;
 
 	daemon_directory_find(&settings->common, settings->data, run->path);
-	run->deadline = timeout == MSEC_NEVER || timeout == 0 ? MSEC_NEVER : clock_msec() + timeout;
+	run->deadline = timeout == MSEC_NEVER || timeout == 0 ? MSEC_NEVER : progress_clock() + timeout;
 	run->directory = open(run->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (run->directory < 0 && errno == ENOENT)
 		fail_no_daemon(run);
@@ -129,7 +122,23 @@ static int give_up(const struct marker_run *run, bool has_daemon)
 		"the drain continues: run drain again to wait for it, or resume to cancel it");
 }
 
-static int await_drain(const struct marker_run *run, bool is_forced)
+/* The daemon lists one reason for each group that it has not left. */
+static void show_progress(const struct marker_run *run, struct progress *progress)
+{
+	struct buffer reasons = {0};
+	uint64_t pending = 0;
+
+	if (progress_clock() < progress->due)
+		return;
+	drain_marker_read_reasons(run->directory, &reasons);
+	for (size_t at = 0; at < reasons.size; at++)
+		pending += reasons.data[at] == '\n';
+	buffer_fini(&reasons);
+	progress->total = u64_max(progress->total, pending);
+	progress_show_count(progress, progress_clock(), progress->total - pending, "groups drained");
+}
+
+static int await_drain(const struct marker_run *run, bool is_forced, struct progress *progress)
 {
 	for (bool is_requested = false;; (void)poll(NULL, 0, POLL_EVERY)) {
 		enum drain_marker marker = read_marker(run);
@@ -145,14 +154,16 @@ static int await_drain(const struct marker_run *run, bool is_forced)
 		}
 		if (is_requested && (marker == MARKER_NONE || marker == MARKER_RESUME))
 			fail(EXIT_TEMPORARY, "drain", NULL, "the drain was cancelled by another command, or by a restart");
-		if (!has_daemon || clock_msec() >= run->deadline)
+		if (!has_daemon || progress_clock() >= run->deadline)
 			return give_up(run, has_daemon);
 		is_requested = is_requested || request(run, marker, is_forced);
+		show_progress(run, progress);
 	}
 }
 
 int drain_run(const struct node_settings *settings)
 {
+	struct progress progress = progress_begin(&settings->common, -1, progress_clock());
 	struct marker_run run;
 	int status;
 
@@ -160,7 +171,8 @@ int drain_run(const struct node_settings *settings)
 	/* A running daemon has checked this when it started. */
 	if (drain_marker_daemons(run.directory) == 0 && drain_marker_is_outdated(run.directory))
 		fail_no_daemon(&run);
-	status = await_drain(&run, settings->force);
+	status = await_drain(&run, settings->force, &progress);
+	progress_end(&progress);
 	close(run.directory);
 	return status;
 }
@@ -178,7 +190,7 @@ int resume_run(const struct node_settings *settings)
 			(void)move_marker(&run, marker, MARKER_NONE);
 		else if (marker != MARKER_RESUME)
 			(void)move_marker(&run, marker, MARKER_RESUME);
-		else if (clock_msec() >= run.deadline)
+		else if (progress_clock() >= run.deadline)
 			fail(EXIT_DEADLINE, "deadline", NULL, "the daemon has not reacted yet: it resumes as soon as it does");
 	}
 	close(run.directory);

@@ -522,6 +522,7 @@ void produce_open(struct produce *produce)
 	produce->messages.settings = settings;
 	produce->messages.runtime = produce->session->runtime;
 	produce->progress = produce->router || settings->message || (settings->tee && isatty(STDOUT_FILENO)) ? progress_none() :
+		settings_reads_stdin(settings) ? progress_begin_input(&settings->common, produce->session->started_at) :
 		progress_begin(&settings->common, STDIN_FILENO, produce->session->started_at);
 	open_asides(produce);
 	open_producer(produce);

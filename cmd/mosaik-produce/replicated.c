@@ -8,6 +8,7 @@
 #include "core/wire/advice.h"
 #include "io/os/disk_wait.h"
 #include "program/client/remote.h"
+#include "program/session/session_stats.h"
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
@@ -45,6 +46,7 @@ struct publication {
 	struct collector collector;
 	int key_lock; /* of a collector; see spool_identity */
 	struct spool_report report;
+	struct progress progress;
 	bool has_ended; /* the input */
 	int input_status;
 	bool is_refused; /* the wait has ended without a valid ticket */
@@ -277,6 +279,22 @@ static enum appender_batching choose_batching(const struct publication *self)
 	return self->settings->files.count > 0 ? APPENDER_PACED : APPENDER_COMPRESSED;
 }
 
+static void add_stats(void *publication, struct stats *stats)
+{
+	const struct publication *self = publication;
+
+	stats_number(stats, "records", self->forwarder.input.records + self->collector.records);
+	stats_number(stats, "record_bytes", self->forwarder.input.bytes + self->collector.bytes);
+	stats_number(stats, "confirmed", self->forwarder.appender.confirmed);
+}
+
+static void show_progress(struct publication *self, msec now)
+{
+	progress_show(&self->progress, now,
+		&(struct progress_now){self->forwarder.input.records + self->collector.records,
+			self->forwarder.input.bytes + self->collector.bytes, self->forwarder.appender.confirmed, "confirmed"});
+}
+
 static void turn(struct publication *self, msec now)
 {
 	struct appender *appender = &self->forwarder.appender;
@@ -312,6 +330,7 @@ static void turn(struct publication *self, msec now)
 		appender_sent(appender, now, ticket);
 	print_hold(self, now);
 	print_warnings(self, now);
+	show_progress(self, now);
 	if (spool_report_is_due(&self->report, now))
 		report_spool(self, now, FATE_PRESENT);
 }
@@ -319,7 +338,7 @@ static void turn(struct publication *self, msec now)
 static msec deadline(const struct publication *self, msec now)
 {
 	const msec due[] = {self->intake.stop_by, self->forwarder.appender.progress_at + OUTAGE_WARNING, self->stop_at,
-		gives_up_at(self), spool_report_deadline(&self->report), self->collector.absent_at};
+		gives_up_at(self), spool_report_deadline(&self->report), self->collector.absent_at, self->progress.due};
 	msec first = forwarder_deadline(&self->forwarder, now);
 
 	for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)
@@ -473,6 +492,10 @@ static void open_input(struct publication *self)
 		file_input_open(&self->file_input, spool_label(self->settings, self->stream));
 	spool_report_open(&self->report, &self->file_input, self->stream, &self->forwarder.inherited.spool);
 	collector_open(&self->collector, &self->spool, remote_session(self->remote), self->settings, self->stream);
+	if (settings_reads_stdin(self->settings))
+		self->progress = progress_begin_input(&self->settings->common, runtime_now(runtime));
+	else
+		self->progress = progress_none();
 	intake_open(&self->intake, runtime_loop(runtime), self->settings, NULL);
 }
 
@@ -512,6 +535,7 @@ static int finish(struct publication *self, msec now)
 	struct long_records too_long = self->settings->files.count > 0 ? self->file_input.long_lines
 								       : record_reader_long(self->intake.reader);
 
+	progress_end(&self->progress);
 	runtime_prepare_to_block(self->file_input.runtime);
 	disk_wait_begin(self->settings->data, warn);
 	if (self->input_status == EXIT_YES && !self->settings->as) {
@@ -548,6 +572,8 @@ static int finish(struct publication *self, msec now)
 	intake_free(&self->intake);
 	spool_fini(&self->spool);
 	blob_drop(self->origin);
+	if (session_stats_last(remote_session(self->remote)))
+		session_stats(remote_session(self->remote));
 	remote_session(self->remote)->died_of = self->signal;
 	return status;
 }
@@ -574,6 +600,7 @@ int replicated_run(const struct produce_settings *settings, const char *stream)
 	self.remote = settings->data ? remote_start(&wanted) : remote_find(&wanted);
 	memory_wipe(&own, sizeof own);
 	self.stop_at = remote_session(self.remote)->deadline;
+	remote_session(self.remote)->own_stats = (struct session_own_stats){add_stats, &self};
 	remote_deadline(self.remote, MSEC_NEVER);
 	remote_capture_signals(self.remote, &self.signal);
 	msec now = remote_now(self.remote);

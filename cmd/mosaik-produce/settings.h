@@ -72,6 +72,11 @@ static inline bool settings_keep(const struct produce_settings *settings)
 	return settings->keep > 0 || settings->data != NULL;
 }
 
+static inline bool settings_reads_stdin(const struct produce_settings *settings)
+{
+	return !settings->message && !settings->collect && settings->files.count == 0;
+}
+
 static inline msec settings_linger(const struct produce_settings *settings)
 {
 	return settings->linger != LINGER_UNSET ? settings->linger : LINGER_DEFAULT;

@@ -27,6 +27,7 @@ struct backup_restore {
 	enum restore_step step;
 	struct buffer command;
 	enum restore_effect effect;
+	struct bytes unsent; /* the end of the content that is in no command yet */
 	uint64_t version; /* REPLACED: a version of the store that includes the restore */
 
 	/* Why it finished without REPLACED: an error, or else a verdict with its count. */
@@ -36,7 +37,6 @@ struct backup_restore {
 
 	/* Private. */
 	enum collection_kind kind;
-	struct bytes unsent;
 	struct backup_pager *pager;
 	struct staging_upload upload;
 	msec give_up_at; /* MSEC_NEVER: the command has not failed yet */

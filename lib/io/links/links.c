@@ -272,6 +272,11 @@ const struct udp_counters *links_traffic(const struct links *links)
 	return quic_traffic(links->quic);
 }
 
+struct id links_pinned_peer(const struct links *links)
+{
+	return links->pinned;
+}
+
 uint64_t links_handshakes(const struct links *links)
 {
 	return links->handshakes;

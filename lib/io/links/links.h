@@ -73,6 +73,7 @@ struct links_options {
 	size_t stream_frame_max;            /* largest message of streams, in bytes; 0: FRAME_STREAMS_MAX */
 	size_t stream_asked_max;            /* the same on links that peers open, which carry only requests; 0: as above */
 	bool shares;                        /* links of all protocols to a peer that we dial use one connection */
+	bool pins_peer;                     /* after the first proven peer, other keys are refused with ERROR_NO_CAPACITY */
 	struct access *access;              /* borrowed; NULL: no host file, so every peer with the network secret is admitted */
 	peer_check_sink *on_peer_check;   /* may be NULL */
 	struct client_intake *intake;       /* borrowed; NULL: the messages of clients never wait */
@@ -168,6 +169,7 @@ const struct udp_counters *links_traffic(const struct links *links);   /* see ud
 /* Whether no peer on another host has been heard for half the time after which a connection counts as silent. */
 bool links_are_silent(const struct links *links);
 bool links_stream_is_silent(const struct links *links, const struct id *peer);   /* a connection for streams; see redial.h */
+struct id links_pinned_peer(const struct links *links);                /* see pins_peer; zero: none */
 uint64_t links_handshakes(const struct links *links);                  /* how many were completed, as either side */
 
 /*

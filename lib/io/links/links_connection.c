@@ -158,6 +158,8 @@ static enum error judge(struct connection *connection, const struct hello *hello
 	if (error != OK)
 		return error;
 	hello_open_query(&links->keys, &peer, hello->sealed, asked);
+	if (!id_is_zero(&links->pinned) && !id_equal(&links->pinned, &connection->peer))
+		return ERROR_NO_CAPACITY;
 	connection->version = hello_version(links->tuning.speaks, hello->speaks);
 	connection->is_guest = entry->size == 0;
 	error = links_access_admit(connection, &peer, hello);
@@ -198,6 +200,8 @@ static void prove(struct connection *connection, struct bytes entry, const struc
 	bool exported = quic_export(connection->quic, LINKS_BINDING_EXPORTER, connection->binding.byte);
 	ASSERT(exported);
 	connection->proven = true;
+	if (links->options.pins_peer && !id_equal(&connection->peer, &links->options.identity->public_key))
+		links->pinned = connection->peer;
 	if (links->options.process_of)
 		connection->process = links->options.process_of(entry);
 	if (!connection->dialled)

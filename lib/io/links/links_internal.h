@@ -76,6 +76,7 @@ struct links {
 	struct links_options options;
 	struct links_tuning tuning;
 	uint64_t handshakes;
+	struct id pinned;            /* see pins_peer; zero: none */
 	struct quic *quic;
 	struct hello_keys keys;
 	struct buffer hello;         /* the entry that we present */

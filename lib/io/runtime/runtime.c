@@ -585,6 +585,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once, .locate = locate, .process_of = process_of,
 		.find_relays = relays_find, .access = runtime->options.access, .on_peer_check = runtime_on_peer_check,
 		.shares = runtime->options.shares, .is_idle = runtime->options.brief, .on_growth = on_growth,
+		.pins_peer = runtime->options.admits == PEERS_FIRST_ONLY,
 		.intake = &runtime->memory.intake, .lookup = {own_query, own_excerpt, refuses_entry, runtime}};
 	const char *bind = runtime->options.bind;
 
@@ -597,6 +598,11 @@ static enum error open_links(struct runtime *runtime, const char **what)
 	if (error == OK)
 		relays_open(runtime);
 	return error;
+}
+
+struct id runtime_pinned_peer(const struct runtime *runtime)
+{
+	return links_pinned_peer(runtime->links);
 }
 
 bool runtime_is_member(void *self, const struct id *peer)

@@ -56,6 +56,7 @@ struct runtime_options {
 	bool has_store;                     /* they ask us if there is none that leads, and no other member before us */
 	bool shares;                        /* one connection to a peer for all protocols: see links_options, node_options */
 	bool brief;                         /* guests: a few small questions, which a node of this host gets without a network */
+	enum { PEERS_ANY, PEERS_FIRST_ONLY } admits;   /* see pins_peer in links_options */
 	const char *service;                /* guests: token of a node that is asked first if the rendezvous has none; NULL: none */
 	char *const *contact;               /* clients without `peer`: valid addresses, used if the first local node is not enough */
 	size_t contact_count;
@@ -155,6 +156,7 @@ enum runtime_view {
 };
 enum runtime_view runtime_seen_by(const struct runtime *runtime, const struct id *peer, struct address *out);
 enum way runtime_way(const struct runtime *runtime, const struct id *peer);   /* how we reach it now */
+struct id runtime_pinned_peer(const struct runtime *runtime);   /* with PEERS_FIRST_ONLY; zero: none yet */
 /* What came of dht_routers. */
 enum runtime_dht {
 	RUNTIME_DHT_OFF,

@@ -7,6 +7,7 @@
 
 #include "program/client/catalog_client.h"
 #include "program/client/placement_group.h"
+#include "program/client/placement_progress.h"
 #include "program/client/placement_text.h"
 #include "program/client/placement_wait.h"
 #include "program/client/remote_settings.h"
@@ -30,6 +31,7 @@ struct registry_call {
 	const char *id; /* --id */
 	enum query_level level;
 	msec explain_at; /* MSEC_NEVER: done */
+	struct placement_progress *moves; /* NULL unless it is a rebalance */
 };
 
 /* ---- the registry ---- */
@@ -75,6 +77,7 @@ static struct registry_call *open_call(const struct common *common, const struct
 
 static int close_call(struct registry_call *call, int status)
 {
+	placement_progress_free(call->moves);
 	status = remote_free(call->remote, status);
 	memory_free(call);
 	return status;
@@ -145,6 +148,8 @@ static int run_call(struct registry_call *call)
 		if (call->pool.step == POOL_CALL_MOVES && !remote_move(call->remote))
 			break;
 		explain_wait(call);
+		if (call->moves)
+			placement_progress_show(call->moves, call->remote);
 		remote_pause_until(call->remote, call->pool.resume_at);
 		status = call->pool.step == POOL_CALL_PROPOSES ? propose(call) : read_verdict(call);
 	}
@@ -259,6 +264,8 @@ static int change_store(const struct common *common, const struct pool_spec *sto
 	struct registry_call *call = open_call(common, &(struct pool_request){.verb = verb, .spec = *store});
 
 	call->id = id;
+	if (verb == POOL_REBALANCE)
+		call->moves = placement_progress_new(common, call->remote);
 	return close_call(call, finish_call(call));
 }
 

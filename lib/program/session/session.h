@@ -24,6 +24,14 @@ struct session_linger {
 	void *self;
 };
 
+struct stats;
+
+/* Fields that session_stats prints before those of the node. */
+struct session_own_stats {
+	void (*add)(void *self, struct stats *stats);   /* NULL: none */
+	void *self;
+};
+
 /* See participant_memory.h. */
 struct session_memory {
 	msec find_at, totals_at;     /* when the limit and the next two are determined again */
@@ -66,6 +74,7 @@ struct session {
 	bool leaving;
 	struct session_linger linger;   /* may be set after session_open; skipped for EXIT_REFUSED */
 	bool is_lingering;
+	struct session_own_stats own_stats;   /* may be set after session_open */
 	void (*closing)(void *self);
 	void *self;
 };

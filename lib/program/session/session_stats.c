@@ -44,5 +44,7 @@ void session_stats(struct session *session)
 {
 	struct stats stats = session_stats_begin(session);
 
+	if (session->own_stats.add)
+		session->own_stats.add(session->own_stats.self, &stats);
 	session_stats_end(session, &stats);
 }

@@ -7,17 +7,12 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "core/base/check.h"
 #include "program/formats/json_put.h"
 #include "program/formats/jsontext.h"
-#include "program/stdio/foreground.h"
 #include "program/options/options.h"
 #include "io/os/log_queue.h"
-
-#define PROGRESS_EVERY 500    /* msec */
-#define MIB_SIZE (1024.0 * 1024.0)
 
 __attribute__((format(printf, 2, 3)))
 static void add(struct stats *stats, const char *format, ...)
@@ -103,42 +98,4 @@ void stats_print(struct stats *stats)
 	options_tell_clear();
 	log_queue_write(buffer_bytes(&stats->text), false);
 	buffer_fini(&stats->text);
-}
-
-/* ---- progress ---- */
-
-struct progress progress_begin(const struct common *common, int data_fd, msec now)
-{
-	if (options_log_level(common) != LOG_WARN || common->stats != MSEC_NEVER || !isatty(STDERR_FILENO) || isatty(data_fd))
-		return progress_none();
-	return (struct progress){.due = now + PROGRESS_EVERY, .last = now};
-}
-
-struct progress progress_none(void)
-{
-	return (struct progress){.due = MSEC_NEVER};
-}
-
-void progress_show(struct progress *progress, msec now, const struct progress_now *is)
-{
-	double seconds = (double)(now - progress->last) / 1000;
-	double speed = seconds > 0 ? (double)(is->bytes - progress->last_bytes) / MIB_SIZE / seconds : 0;
-
-	if (now < progress->due)
-		return;
-	options_tell_clear();
-	if (foreground_is_ours()) {
-		fprintf(stderr, "%" PRIu64 " records, %.1f MiB, %.1f MiB/s, %zu %s", is->records, (double)is->bytes / MIB_SIZE,
-			speed, is->peers, is->peers_are);
-		options_tell_over(true);
-	}
-	progress->last = now;
-	progress->last_bytes = is->bytes;
-	progress->due = now + PROGRESS_EVERY;
-}
-
-void progress_end(struct progress *progress)
-{
-	progress->due = MSEC_NEVER;
-	options_tell_clear();
 }

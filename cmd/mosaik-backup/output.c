@@ -23,7 +23,6 @@
 #include "program/options/exit.h"
 #include "program/options/printed.h"
 #include "program/options/secret_output.h"
-#include "program/stdio/progress.h"
 #include "io/os/file.h"
 
 #define FILE_MODE 0600
@@ -122,15 +121,14 @@ static bool redirect_stdout(const char *path)
 	return fd >= 0 && (fd == STDOUT_FILENO || (dup2(fd, STDOUT_FILENO) >= 0 && close(fd) == 0));
 }
 
-struct backup_output *backup_output_open(const struct common *common, const char *path)
+struct backup_output *backup_output_open(const char *path, struct progress progress)
 {
 	struct backup_output *output = memory_new(sizeof *output);
 	struct stat about;
 	bool is_open = true, is_backup;
 	int status;
 
-	*output = (struct backup_output){.path = path, .fd = -1, .directory = -1};
-	output->progress = progress_begin(common, -1, progress_clock());
+	*output = (struct backup_output){.path = path, .fd = -1, .directory = -1, .progress = progress};
 	signal(SIGXFSZ, SIG_IGN);
 	if (strcmp(path, "-") != 0 && strcmp(path, "/dev/stdout") != 0)
 		is_open = stat(path, &about) == 0 && !S_ISREG(about.st_mode) ? redirect_stdout(path) : create_file(output);

@@ -6,11 +6,12 @@
 
 #include "client/backup/backup_file.h"
 #include "program/client/remote.h"
+#include "program/stdio/progress.h"
 
 struct backup_output;
 
 /* path: "-" is stdout; borrowed. If it cannot be used, or is a file but no backup, prints an error and exits. */
-struct backup_output *backup_output_open(const struct common *common, const char *path);
+struct backup_output *backup_output_open(const char *path, struct progress progress);
 bool backup_output_has_earlier(const struct backup_output *output); /* FILE or FILE.partial exists */
 /*
  * Writes and clears *data, and shows the progress. remote: a link to keep alive meanwhile, or NULL.

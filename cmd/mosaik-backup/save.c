@@ -296,6 +296,7 @@ static const char *without_kind(const char *operand)
 int save_run(const struct backup_settings *settings, const char *path, const struct texts *names)
 {
 	struct saver saver = {.settings = settings, .output_status = EXIT_YES};
+	const struct progress progress = progress_begin(&settings->common, -1, progress_clock());
 	struct listed_stores stores;
 	int status;
 
@@ -308,7 +309,7 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 	if (strpbrk(path, "/.") == NULL && strcmp(path, "-") != 0 && stores_have(&stores, path))
 		usage_error("'%s' is a store, but the first operand is the backup file; for a file of this name, use ./%s",
 			path, path);
-	saver.output = backup_output_open(&settings->common, path);
+	saver.output = backup_output_open(path, progress);
 	saver.is_key_used = memory_new((settings->keys.count + 1) * sizeof *saver.is_key_used);
 	status = save_stores(&saver, names, &stores);
 	if (saver.saved.count > 0 && saver.output_status == EXIT_YES) {

@@ -22,6 +22,9 @@
 #define FIELD(member, type) OPTION_FIELD(struct consume_settings, member, type)
 
 static const struct option_row rows[] = {
+	{0, "share", OPTION_FLAG, FIELD(transfer.shares, bool), NULL, NULL, "receive from the host that uses a new code"},
+	{0, "advertise", OPTION_TEXT, FIELD(transfer.advertise, const char *), "ADDR", NULL,
+		"with --share: put this address into the code"},
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N records"},
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records in the consumer group NAME"},
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "with --as: keep order by FIELD"},
@@ -77,6 +80,7 @@ static const struct option_row rows[] = {
 };
 
 static const struct option_modes modes[] = {
+	{"advertise", .only_with = "share"},
 	{"ordered order-by attempts backoff batch reject-on prefetch", .only_with = "as"},
 	{"ordered order-by", .only_with = "CMD", .advice = "a pipe does not show when a record is finished"},
 	{"reply persistent persistent-json arg job-timeout drain batch reject-on prefetch", .only_with = "CMD"},
@@ -91,6 +95,17 @@ static const struct option_modes modes[] = {
 	{"to peek", .not_with = "as reply", .advice = "it is for plain consumers"},
 	{.options = NULL}
 };
+
+static int read_operands(void *of, int argc, char **argv, int first)
+{
+	struct consume_settings *settings = of;
+
+	first = transfer_read_operands(&settings->transfer, &settings->common,
+		&(struct transfer_line){&command, CODE_CONSUME, argc, argv, first});
+	if (settings->common.transfer)
+		settings->end = settings->strict = true;
+	return first;
+}
 
 static void check(const void *of)
 {
@@ -300,5 +315,6 @@ const struct command command = {
 	.options = rows,
 	.modes = modes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
+	.read_operands = read_operands,
 	.check = check,
 };

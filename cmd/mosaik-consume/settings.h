@@ -7,11 +7,13 @@
 #include "program/lease/command_style.h"
 #include "program/options/options.h"
 #include "program/options/stream_offset.h"
+#include "program/session/transfer.h"
 #include "node/node.h"
 #include "node/cursor_check.h"
 
 struct consume_settings {
 	struct common common;
+	struct transfer transfer;
 	uint64_t count;                /* -c: stop after this many records; 0: no limit */
 	const char *as;                /* --as; NULL: we get every record */
 	bool reply;                    /* what the command prints goes back */

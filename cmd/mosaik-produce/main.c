@@ -125,6 +125,8 @@ void produce_on_fact(struct produce *produce, const struct streams_fact *fact)
 		on_dead_letter(produce, fact);
 	if (kind == PRODUCER_GAVE_UP || kind == PRODUCER_ANSWERED || kind == PRODUCER_FORGOT)
 		on_answered(produce, fact);
+	if (kind == PRODUCER_UNSUBSCRIBED)
+		produce->is_verified |= fact->acknowledged && fact->verified;
 	if (kind == PRODUCER_ANSWER)
 		replies_append(&produce->replies, fact);
 	publisher_on_fact(&produce->publisher, runtime_now(produce->session->runtime), fact);
@@ -225,6 +227,10 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	closed.unwritten.lost += produce->dead_letters.unwritable + produce->replies.unwritable;
 	struct stream_outcome outcome = producer_outcome(produce->producer, closed.unwritten);
 	produce->status = messages_print_outcome(&produce->messages, now, produce->producer, &outcome, status_of[closed.cause]);
+	if (produce->settings.common.transfer && produce->status == EXIT_YES && !produce->is_verified) {
+		report("vanished", NULL, "the transfer is incomplete: the receiver did not confirm its end");
+		produce->status = EXIT_IO;
+	}
 	spool_report_end(&produce->report, now, produce->producer,
 		produce->publisher.spool.phase == SPOOL_FAILED ? EXIT_IO :
 		produce->session->died_of != 0 ? status_of[PUBLISHER_STOPPED] : produce->status);
@@ -355,7 +361,8 @@ static void notify(void *self, msec now, enum publisher_event event)
 		awaited_turn(produce->session, now, &(struct awaited){AWAITED_CONSUMER, .thing = "stream", .name = produce->stream});
 		break;
 	case PUBLISHER_LOST_CONSUMERS:
-		warn("no consumer is left: waiting for one");
+		if (!produce->settings.common.transfer)
+			warn("no consumer is left: waiting for one");
 		break;
 	case PUBLISHER_WAIT_EXPIRED:
 		collector_turn(&produce->hub, now, producer_written(produce->producer));

@@ -38,6 +38,7 @@ struct produce {
 	struct dead_letters dead_letters;
 	struct progress progress;
 	struct messages messages;
+	bool is_verified;            /* a consumer has confirmed that it got exactly the whole stream */
 };
 
 /* Its functions take a struct produce, and may be called only while `producer` is set. */

@@ -29,6 +29,9 @@
 #define RATE_MAX 1000000000        /* records per span: far more than can be sent, and small enough that no product overflows */
 
 static const struct option_row rows[] = {
+	{0, "share", OPTION_FLAG, FIELD(transfer.shares, bool), NULL, NULL, "send stdin to the host that uses a new code"},
+	{0, "advertise", OPTION_TEXT, FIELD(transfer.advertise, const char *), "ADDR", NULL,
+		"with --share: put this address into the code"},
 	{'m', "message", OPTION_TEXT, FIELD(message, const char *), "TEXT", NULL,
 		"send TEXT as one record, and do not read stdin"},
 	{0, "replicated", OPTION_FLAG, FIELD(replicated, bool), NULL, NULL, "publish to the replicas of mosaik-stream"},
@@ -94,6 +97,7 @@ static const struct option_row rows[] = {
 };
 
 static const struct option_modes modes[] = {
+	{"advertise", .only_with = "share"},
 	{"keep rewind delete-group tee replies undelivered min-consumers max-consumers max-waiting accept-tag consumer-tag max-rtt "
 	 "on-slow buffer max-stall retry linger backoff",
 		.not_with = "replicated", .advice = "the replicas retain the records and serve the consumers: see mosaik-stream(1)"},
@@ -302,6 +306,14 @@ static void check_replicated(const struct produce_settings *settings)
 		usage_error("--max-record: a record of a replicated stream has at most 1023K");
 }
 
+static int read_operands(void *of, int argc, char **argv, int first)
+{
+	struct produce_settings *settings = of;
+
+	return transfer_read_operands(&settings->transfer, &settings->common,
+		&(struct transfer_line){&command, CODE_PRODUCE, argc, argv, first});
+}
+
 static void check(const void *of)
 {
 	const struct produce_settings *settings = of;
@@ -357,6 +369,7 @@ const struct command command = {
 	.modes = modes,
 	.notes = notes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
+	.read_operands = read_operands,
 	.check = check,
 	.operand_option = "message",
 	.operand_hint = "for several records, use: printf '%s\\n' ONE TWO | mosaik-produce STREAM",

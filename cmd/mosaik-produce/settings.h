@@ -8,6 +8,7 @@
 
 #include "program/formats/framing.h"
 #include "program/options/options.h"
+#include "program/session/transfer.h"
 #include "node/node.h"
 
 #define LINGER_DEFAULT (5 * 1000)
@@ -17,6 +18,7 @@
 
 struct produce_settings {
 	struct common common;
+	struct transfer transfer;
 	const char *message;           /* -m: the only record; NULL: read stdin */
 	const char *keep_text;         /* NULL: nothing that was taken */
 	uint64_t keep;                 /* from it: bytes */

@@ -16,8 +16,9 @@
 #define ADDRESSES_OFFSET (HEAD_SIZE + ID_SIZE)
 #define BODY_MAX (ADDRESSES_OFFSET + CODE_ADDRESSES_SIZE + CHECKSUM_SIZE)
 #define ALPHABET "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-#define CUT "its end is missing; copy all of it, also if it spans several lines"
 #define MISTYPED "it is mistyped: the checksum does not match"
+
+static const char cut[] = "its end is missing; copy all of it, also if it spans several lines";
 
 /* Appends the text as UTF-8 without white space. Returns NULL, or why the text cannot be converted. */
 static const char *unwrap(struct bytes text, struct buffer *word)
@@ -73,13 +74,13 @@ static const char *parse_word(struct bytes word, enum code_use use, struct code 
 	if (word.size > 0)
 		return "it has a character other than a letter, a digit, - and _; remove any quotation marks and punctuation";
 	if (digits.size < HEAD_TEXT_SIZE || !base64url_decode(bytes_of(digits.data, HEAD_TEXT_SIZE), body, &size))
-		return CUT;
+		return cut;
 	size = ADDRESSES_OFFSET + ((size_t)body[1] << 8 | body[2]) + CHECKSUM_SIZE;
 	if (size >= BODY_MAX)
 		return MISTYPED;
 	size_t expected = (size * 4 + 2) / 3;
 	if (digits.size != expected)
-		return digits.size < expected ? CUT : "it is too long; remove any text after it";
+		return digits.size < expected ? cut : "it is too long; remove any text after it";
 	const char *problem = base64url_decode(digits, body, &size) ? parse_body(bytes_of(body, size), use, out) : MISTYPED;
 	memory_wipe(body, sizeof body);
 	return problem;
@@ -113,6 +114,15 @@ bool code_has_prefix(struct bytes text)
 
 	buffer_fini_secret(&word);
 	return has_prefix;
+}
+
+bool code_is_incomplete(struct bytes text)
+{
+	struct code code;
+	const char *problem = code_parse(text, CODE_JOIN, &code);
+
+	memory_wipe(&code, sizeof code);
+	return problem == cut;
 }
 
 const char *code_parse(struct bytes text, enum code_use use, struct code *out)

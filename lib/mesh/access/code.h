@@ -33,6 +33,8 @@ bool code_accepts_addresses(struct bytes addresses);
 void code_format(const struct code *code, struct buffer *out);
 /* Whether the text starts with CODE_PREFIX, as code_parse reads it. The rest may be damaged. */
 bool code_has_prefix(struct bytes text);
+/* Whether the text is the start of a code, so that more input could complete it. */
+bool code_is_incomplete(struct bytes text);
 /*
  * Ignores white space and a byte order mark. Returns NULL, or a static text that says what is wrong and quotes nothing.
  * A code for another use is refused with the command that takes it. *out is unchanged on failure.

@@ -18,6 +18,7 @@
 #include "core/base/near.h"
 #include "core/base/one_line.h"
 #include "core/base/text.h"
+#include "mesh/access/code.h"
 #include "program/options/exit.h"
 #include "program/options/options.h"
 #include "io/locate/tunnel.h"
@@ -83,6 +84,8 @@ static const char *parse_secret(const char *path, struct bytes line, char *name,
 {
 	if (line.size == 0)
 		return "it is empty";
+	if (code_has_prefix(line))
+		return "it contains a code, not a secret; 'mosaik access join FILE' writes the secret of a code";
 	memcpy(name, line.data, line.size);
 	if (strlen(name) < line.size)
 		return "it is not plain text: it contains a NUL byte";

@@ -20,6 +20,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "mesh/access/code.h"
 #include "program/options/discover.h"
 #include "program/options/exit.h"
 #include "program/options/host_config.h"
@@ -43,6 +44,7 @@
 #define LONG_NAME OPTIONS_SHORT_SIZE   /* bytes: people do not type such names, so they are secrets */
 #define SHOWN 10                       /* bytes, as of a peer's id */
 #define PATH_SIZE 4096
+#define TRANSFER_VARIABLES "bind name no-names timeout wait ready-fd stats"   /* the others configure a lasting network */
 
 #define FIELD(member, type) OPTION_FIELD(struct common, member, type)
 
@@ -548,11 +550,12 @@ static bool take_listed_variables(struct parse *parse, const struct option_row *
 static void parse_environment(struct parse *parse)
 {
 	const char *prefix = parse->command->environment_prefix;
+	const struct common *common = parse->settings;
 
 	for (size_t i = 0; i < parse->rows.count; i++) {
 		const struct option_row *row = parse->rows.row[i];
 
-		if (parse->given[i] != BY_NOBODY)
+		if (parse->given[i] != BY_NOBODY || (common->transfer && !options_has_word(TRANSFER_VARIABLES, row->name)))
 			continue;
 		if ((prefix && (take_listed_variables(parse, row, prefix) || take_named_variable(parse, row))) ||
 			take_listed_variables(parse, row, NULL))
@@ -577,6 +580,8 @@ struct id options_id(const char *kind, const char *name)
 
 	if (*name == '\0')
 		usage_error("the name of a %s is empty", kind);
+	if (code_has_prefix(bytes_of_text(name)))
+		usage_error("a code is not the name of a %s; it is the only operand of consume or produce, or the input of access join", kind);
 	if (strlen(name) > ENTRY_NAME_MAX && options_has_word("tag stream", kind))
 		usage_error("the name of a %s has at most %d bytes, not %zu; use its id, which 'mosaik-catalog id %s NAME' prints",
 			kind, ENTRY_NAME_MAX, strlen(name), kind);
@@ -790,8 +795,9 @@ static void settle(const struct parse *parse, struct common *common)
 	bool takes_network = command->common && options_has_word(command->common, "network");
 
 	refuse_repetition(parse);
-	settle_network(parse, common, takes_network);
-	if (common->network_file && common->network_text == common->network_file)
+	if (!common->transfer)
+		settle_network(parse, common, takes_network);
+	if (!common->transfer && common->network_file && common->network_text == common->network_file)
 		take_invited_peers(parse, common);
 	common->has_timeout = given(parse, "timeout") != BY_NOBODY;
 	common->has_wait = given(parse, "wait") != BY_NOBODY;
@@ -885,6 +891,8 @@ static int parse_all(struct parse *parse, int argc, char **argv)
 		was_off[i] = options_is_off(parse->rows.row[i], common);
 	build_getopt(parse);
 	first = parse_line(parse, argc, argv);
+	if (parse->command->read_operands)
+		first = parse->command->read_operands(common, argc, argv, first);
 	parse_environment(parse);
 	for (size_t i = 0; i < parse->rows.count; i++)
 		if (parse->given[i] != BY_NOBODY && !(was_off[i] && options_is_off(parse->rows.row[i], common)))

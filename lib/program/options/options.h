@@ -80,6 +80,7 @@ struct setting_words {
 
 struct access;
 struct host_config;
+struct transfer;
 
 /* Settings shared by every program; the first member of its own settings struct. */
 struct common {
@@ -92,6 +93,7 @@ struct common {
 	const char *host_file;       /* the daemon's --host-file; NULL: see host_access.h */
 	bool ignores_host_file;      /* set by a program: the session reads no host file, stores no policy, and uses `access` */
 	struct access *access;       /* borrowed by the session; NULL: it presents no certificate */
+	struct transfer *transfer;   /* NULL unless the network exists for one pipe; see session/transfer.h */
 	struct texts peers;          /* -p */
 	struct texts tags;           /* -t */
 	const char *identity_path;   /* -i */
@@ -172,6 +174,8 @@ struct command {
 	const char *framings;                  /* names of the framings that it takes; NULL: all */
 	bool framing_of_input;                 /* -F says how stdin is framed; -j beside it is about stdout alone */
 	const char *environment_prefix;        /* e.g. "MOSAIK_BOOTSTRAP_"; NULL: none */
+	/* Called before variables are read. It may replace operands, and returns the index of the first. NULL: none. */
+	int (*read_operands)(void *settings, int argc, char **argv, int first);
 	void (*check)(const void *settings);   /* called last: calls usage_error for invalid values; NULL: nothing to check */
 	const char *operand_option;            /* long name of an option that is refused twice, whatever its kind or value; NULL: none */
 	const char *operand_hint;              /* how to give several of them */
@@ -244,6 +248,8 @@ struct id options_peer(const char *text);
 const struct subcommand *options_subcommand(const struct command *command, const char *word);
 /* For a mode that the operands choose: exits with 64 if an option does not apply in it. phrase: "with several streams". */
 void options_enter_mode(const struct command *command, const struct common *common, const char *word, const char *phrase);
+/* For such a mode with few options: exits with 64 if the command line has any other. allowed: long names. */
+void options_allow_only(const struct command *command, const struct common *common, const char *allowed, const char *phrase);
 /* Returns whether the option with this long name was on the command line. */
 bool options_was_typed(const struct command *command, const struct common *common, const char *option);
 /* Returns that row without any check; NULL if there is none, or if `word` is NULL. */

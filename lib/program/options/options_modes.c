@@ -119,3 +119,13 @@ void options_enter_mode(const struct command *command, const struct common *comm
 		if (!modes->subcommands && modes->not_with && options_has_word(modes->not_with, word))
 			refuse_any(&line, modes, phrase);
 }
+
+void options_allow_only(const struct command *command, const struct common *common, const char *allowed, const char *phrase)
+{
+	struct parsed_line line = {.command = command, .common = common};
+
+	options_rows(command, &line.rows);
+	for (size_t i = 0; i < line.rows.count; i++)
+		if (has_bit(common->said, i) && !options_has_word(allowed, line.rows.row[i]->name))
+			refuse(&line, i, phrase, NULL);
+}

@@ -7,6 +7,7 @@
  */
 #include "program/options/options_internal.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #include "program/options/notice.h"
 #include "core/base/text.h"
 #include "io/os/log_queue.h"
+#include "mesh/access/code.h"
 
 #define HINTS_MAX 4
 #define LINE_SIZE 4096
@@ -88,6 +90,19 @@ static void write_time(char out[STAMP_SIZE])
 		out[0] = '\0';
 }
 
+/* A message may quote an argument, and a code may have been pasted in the place of any. */
+static void hide_codes(char *line)
+{
+	for (char *at = line; (at = strstr(at, CODE_PREFIX)) != NULL;) {
+		char *end = at += strlen(CODE_PREFIX);
+
+		while (isalnum((unsigned char)*end) || *end == '-' || *end == '_')
+			end++;
+		if (end - at >= 3)
+			memmove(mempcpy(at, "...", 3), end, strlen(end) + 1);
+	}
+}
+
 __attribute__((format(printf, 2, 3)))
 static void put_line(bool is_error, const char *format, ...)
 {
@@ -97,6 +112,7 @@ static void put_line(bool is_error, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(line, sizeof line, format, arguments);
 	va_end(arguments);
+	hide_codes(line);
 	log_queue_write(bytes_of_text(line), is_error);
 }
 

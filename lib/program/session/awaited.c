@@ -195,7 +195,7 @@ void awaited_turn(struct session *session, msec now, const struct awaited *await
 		user.is_told = false;
 		user.due = 0;
 	}
-	if (user.is_told || now < user.due)
+	if (user.is_told || now < user.due || session->common->transfer)
 		return;
 	user.is_told = user.due != 0 && now - user.due < STALE_AFTER && now - awaited->since >= AWAITED_FOR &&
 		look(session, awaited);

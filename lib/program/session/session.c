@@ -23,6 +23,7 @@
 #include "program/session/farewell.h"
 #include "program/session/refusal.h"
 #include "program/session/sd_notify.h"
+#include "program/session/transfer.h"
 #include "node/node_refusal.h"
 #include "io/runtime/bearer.h"
 #include "io/keys/key.h"
@@ -170,6 +171,8 @@ static void turn(void *self, msec now)
 			warn("the secret of network '%s' can be guessed, which lets an attacker join; create one with 'mosaik-key network FILE' "
 				"and use --network-file", session->common->network_text);
 	}
+	if (session->common->transfer)
+		transfer_turn(session->common->transfer, now, session->runtime);
 	clone_watch_turn(session->clone_watch, session->runtime, now);
 	session->program->turn(session->player, now);
 }
@@ -182,6 +185,8 @@ static msec deadline(void *self)
 	if (session->is_lingering)
 		return session->linger.deadline(session->linger.self);
 	due = msec_min(due, clone_watch_deadline(session->clone_watch));
+	if (session->common->transfer)
+		due = msec_min(due, transfer_deadline(session->common->transfer));
 	return session->program->deadline ? msec_min(due, session->program->deadline(session->player)) : due;
 }
 
@@ -254,7 +259,10 @@ static void open_runtime(struct session *session, const struct session_options *
 	const char *what = "";
 	enum error error;
 
-	add_host_peers(session, &wanted);
+	if (common->transfer)
+		transfer_configure(common->transfer, &wanted);
+	else
+		add_host_peers(session, &wanted);
 	error = runtime_open(&wanted, &session->runtime, &what);
 	if (error == OK)
 		return;
@@ -305,6 +313,8 @@ void session_open(struct session *session, const struct session_options *options
 		host_access_open(common, options->data, &session->host);
 	open_runtime(session, options);
 	session->started_at = runtime_now(session->runtime);
+	if (common->transfer)
+		transfer_start(common, session->runtime);
 	if (common->secret_strength != SECRET_RANDOM && !options->guest)
 		session->judge_at = session->started_at + (common->ways & DISCOVER_MDNS ? 0 : LONG_RUNNING);   /* the LAN can test guesses at once */
 	if (common->peers.count > 0 && !options->guest)
@@ -487,7 +497,9 @@ static void tell_trouble(struct session *session, const struct node_fact *fact)
 
 bool session_hear(struct session *session, const struct node_fact *fact)
 {
-	if (fact->kind == NODE_BOOTSTRAP_FAILED && !session->leaving)
+	if (session->common->transfer && !session->leaving)
+		transfer_on_fact(session->common, session->runtime, fact);
+	else if (fact->kind == NODE_BOOTSTRAP_FAILED && !session->leaving)
 		tell_trouble(session, fact);
 	if (fact->kind == NODE_REFUSED && !session->leaving)
 		return hear_refusal(session, fact->reason);

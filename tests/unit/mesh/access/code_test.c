@@ -62,7 +62,9 @@ static void every_mistyped_character_and_every_cut_is_refused(void **)
 		}
 		text.data[i] = right;
 		assert_refused(bytes_of(text.data, i), sample.use, "its end is missing");
+		assert_true(code_is_incomplete(bytes_of(text.data, i)));
 	}
+	assert_false(code_is_incomplete(buffer_bytes(&text)));
 	buffer_append(&text, bytes_of_text("\nRegards"));
 	assert_refused(buffer_bytes(&text), sample.use, "text after it");
 	buffer_append(&text, bytes_of_text("."));

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "program/client/no_node.h"
 #include "program/locks/lock_service.h"
 #include "program/locks/lock_server_list.h"
 #include "cmd/mosaik-group/lock_server_child.h"
@@ -59,8 +60,8 @@ static bool explain_absence(const struct lock_request *lock, enum lock_servers_f
 		snprintf(out, REASON_SIZE, "%s", silent_keeper);
 		return true;
 	}
-	snprintf(out, REASON_SIZE, "no lock server is known: run the daemon, 'mosaik bootstrap', on a fixed port, name one with -p, "
-		"or use flock(1) for a lock on this host only%s%s", config->problem[0] ? "; " : "", config->problem);
+	snprintf(out, REASON_SIZE, "no lock server is known: %s; flock(1) locks on this host only%s%s",
+		no_node_remedies(&lock->common, (char[NO_NODE_REMEDIES_SIZE]){}), config->problem[0] ? "; " : "", config->problem);
 	return lock->settings->expect > 1;
 }
 

@@ -66,11 +66,19 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 }
 
 @test "a missing store names the command that creates it" {
-	run -69 mosaik-map put m k v
-	[[ $output == *'mosaik bootstrap --pool -n '*'mosaik map create m'* ]]
 	ready mosaik-consume other
 	run -69 mosaik-stream info s
-	[[ $output == *'mosaik stream create s'* ]]
+	[[ $output == *' -p HOST:PORT'*'mosaik bootstrap --pool -n '*'mosaik stream create s'* ]]
+}
+
+@test "every command that finds no node names -p before a new daemon" {
+	local words
+	for words in 'map put m k v' 'stream info s' 'produce --replicated -m x s' status 'catalog peers' 'backup save f' \
+		'group propose g x' 'node end-upgrade' 'map create m -w 0' 'group lock l -W 1 -- true'; do
+		# shellcheck disable=SC2086  # several words
+		run ! mosaik $words
+		[[ $output == *' -p HOST:PORT'*"'mosaik bootstrap --pool -n "* ]]
+	done
 }
 
 @test "beside daemons without a pool, a missing store names --pool, and a missing group a serve line" {

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "client/survey/diagnosis.h"
+#include "program/client/no_node.h"
 #include "program/options/host_config.h"
 #include "program/session/awaited.h"
 #include "program/session/refusal.h"
@@ -93,8 +94,7 @@ static void warn_of_silence(struct catalog_client *client, msec now)
 	if (has_peers)
 		catalog_client_warn(client);
 	else
-		warn("still waiting: no node of network '%s' was found; use -p HOST:PORT for a node on another host",
-			client->common.network_text);
+		warn("still waiting: %s", no_node_text(&client->common, (char[NO_NODE_TEXT_SIZE]){}));
 }
 
 static int status_of(enum error reason)
@@ -446,9 +446,7 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 	bool lists_peers = client->lists_peers || contacts.count > 0;
 	char where[LOCAL_PATH_SIZE], tried[TRIED_SIZE], looked[TRIED_SIZE + LOCAL_PATH_SIZE + 32];
 	char named[TRIED_SIZE + LOCAL_PATH_SIZE + 32], detail[sizeof named + CAUSE_SIZE];
-	const char *const hints[] = {looked,
-		"start a node, or give its address with -p PEERID@HOST:PORT (mosaik-bootstrap prints it); "
-		"on a LAN, use --discover mdns",
+	const char *const hints[] = {looked, "each daemon prints its address; on a LAN, --discover mdns finds it",
 		"use -w 10s to wait for a node, or run 'mosaik-catalog doctor' to find the cause", NULL};
 
 	if (client->is_refused)
@@ -467,8 +465,7 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 		fail(status, "deadline", hints, "no answer from network '%s' within the timeout%s", common->network_text,
 			detail);
 	if (client->found_no_peer)
-		fail(status, "no-peer", hints, "no node of network '%s' was found%s", common->network_text,
-			client->advice ? client->advice : "");
+		fail(status, "no-peer", hints, "%s", no_node_text(common, (char[NO_NODE_TEXT_SIZE]){}));
 	if (status == EXIT_PROTOCOL)
 		fail(status, error_name(client->fetch.failure), NULL, "the contacted node %s",
 			error_text(client->fetch.failure));

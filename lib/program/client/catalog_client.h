@@ -50,7 +50,6 @@ struct catalog_client {
 	bool found_no_peer;        /* no node was found to send the request to */
 	bool is_merging;           /* catalog_client_merge_all was called, so requests may end while none is due */
 	struct id merged;          /* the last node that responded to such a request */
-	const char *advice; /* borrowed; appended to the error that no node was found; NULL: none */
 	const char *cause;         /* why the peers of -p are silent, if their addresses show it; otherwise NULL */
 	bool is_refused;           /* it was cancelled because of host certificates, and has printed that */
 

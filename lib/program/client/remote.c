@@ -542,12 +542,8 @@ int remote_free(struct remote *remote, int status)
 	queue_fini(&remote->events);
 	blob_drop(remote->message);
 	status = catalog_client_close(&remote->catalog, status);
-	if (remote->catalog.fetch.answers == 0 && (remote_is_cancelled(remote) || status == EXIT_UNAVAILABLE)) {
-		char advice[REMOTE_ADVICE_SIZE];
-
-		remote->catalog.advice = remote_start_advice(remote, advice);
+	if (remote->catalog.fetch.answers == 0 && (remote_is_cancelled(remote) || status == EXIT_UNAVAILABLE))
 		catalog_client_fail(&remote->catalog, status);
-	}
 	memory_free(remote);
 	return status;
 }

@@ -42,7 +42,5 @@ void remote_warn_of_wait(struct remote *remote); /* call it before each wait */
 void remote_report_causes(struct remote *remote, const struct id *group); /* after group_client_fini; zero: none was found */
 
 #define REMOTE_ADVICE_SIZE 1024
-/* Returns "; " and the command that creates the wanted group, or "". The result may be in `out`. */
-const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE]);
 
 #endif

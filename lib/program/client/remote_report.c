@@ -10,6 +10,7 @@
 #include "client/survey/upgrade.h"
 #include "program/client/absence_text.h"
 #include "program/client/isolation.h"
+#include "program/client/no_node.h"
 #include "program/client/placement.h"
 #include "program/client/registry_reader.h"
 #include "program/client/view.h"
@@ -125,29 +126,35 @@ static size_t count_daemons(const struct catalog *catalog, uint64_t skills)
 	return count;
 }
 
-static const char *missing_text(const struct remote *remote)
+static const char *missing_text(const struct remote *remote, char out[NO_NODE_TEXT_SIZE])
 {
 	const struct catalog *catalog = remote_catalog(remote);
+	char remedies[NO_NODE_REMEDIES_SIZE];
 
-	if (strcmp(remote->wanted.kind, REGISTRY_KIND) != 0 || count_daemons(catalog, 0) == 0)
+	if (strcmp(remote->wanted.kind, REGISTRY_KIND) != 0)
 		return remote->wanted.missing;
+	if (count_daemons(catalog, 0) == 0) {
+		snprintf(out, NO_NODE_TEXT_SIZE, "%s; %s", remote->wanted.missing,
+			no_node_remedies(&remote->catalog.common, remedies));
+		return out;
+	}
 	return has_pool(catalog) ? "the daemons of the pool have no registry yet; 'mosaik status' shows the cause"
 				 : "no daemon has a pool; restart the running daemons with --pool, or with the line 'pool' "
 				   "in mosaik.conf";
 }
 
-const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
+/* For a network without a daemon. */
+static const char *start_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 	const char *kind = wanted->kind;
-	char network[OPTIONS_NETWORK_SIZE];
+	char network[OPTIONS_NETWORK_SIZE], remedies[NO_NODE_REMEDIES_SIZE];
 
-	if (wanted->missing)
-		return "";
 	options_network_words(&remote->catalog.common, network);
 	if (may_be_placed(wanted)) {
-		snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, start 'mosaik bootstrap --pool %s &', and run %s", kind,
-			network, ADVICE("mosaik %s create %s", kind, wanted->name));
+		snprintf(out, REMOTE_ADVICE_SIZE, "; %s; if the %s is new, then run %s",
+			no_node_remedies(&remote->catalog.common, remedies), kind,
+			ADVICE("mosaik %s create %s", kind, wanted->name));
 		return out;
 	}
 	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s %s --data DIR &'", kind, kind,
@@ -173,7 +180,7 @@ static const char *creation_advice(const struct remote *remote, char out[REMOTE_
 		return out;
 	}
 	if (daemons == 0)
-		return remote_start_advice(remote, out);
+		return start_advice(remote, out);
 	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, add 'serve %s %s --expect %d' to mosaik.conf on %s, and reload",
 		wanted->kind, wanted->kind, wanted->name, daemons >= 3 ? 3 : 1, daemons >= 3 ? "three hosts" : "one host");
 	return out;
@@ -268,7 +275,7 @@ static void report_not_found(const struct remote_failure *failure)
 		report("no-answer", NULL, "%s was not found on network '%s': %s", GROUP_LABEL(wanted->kind, wanted->name),
 			network, isolation);
 	else if (wanted->missing)
-		report("missing", NULL, "network '%s': %s", network, missing_text(remote));
+		report("missing", NULL, "network '%s': %s", network, missing_text(remote, (char[NO_NODE_TEXT_SIZE]){}));
 	else
 		report_unlisted(remote);
 }
@@ -654,5 +661,7 @@ void remote_report_warning(struct remote *remote, enum group_client_action warni
 		warn("still waiting: the members of %s that were found use a different key",
 			GROUP_LABEL(remote->wanted.kind, remote->wanted.name));
 	else
-		warn("still waiting: %s", isolation_check(&remote->catalog, isolation) ? isolation : missing_text(remote));
+		warn("still waiting: %s",
+			isolation_check(&remote->catalog, isolation) ? isolation
+								     : missing_text(remote, (char[NO_NODE_TEXT_SIZE]){}));
 }

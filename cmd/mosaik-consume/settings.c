@@ -12,7 +12,6 @@
 #include "io/locate/tunnel.h"
 #include "io/os/host.h"
 
-#include "cmd/mosaik-consume/worker.h"
 #include "program/consumers/group_options.h"
 
 #define PARALLEL_MAX 256

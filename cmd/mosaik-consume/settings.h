@@ -11,6 +11,10 @@
 #include "node/node.h"
 #include "node/cursor_check.h"
 
+#define GROUP_MEMBER_RECORDS 4096   /* initial window of a member without a command */
+#define GROUP_MEMBER_RECORDS_SYNCED 32768 /* the same if they wait for a sync, during which further ones must arrive */
+#define GROUP_MEMBER_RECORDS_MAX 65536 /* to which a producer may grow either window */
+
 struct consume_settings {
 	struct common common;
 	struct transfer transfer;

@@ -243,11 +243,21 @@ blocks_one_key() { # own|replicated
 	[ "$exit_status" = 69 ]
 }
 
-@test "--idle warns if the producer withholds records" {
+@test "--idle exits with 75 if the producer withholds records" {
 	events a | publish own
 	ready mosaik-produce --data d --follow --min-consumers 2 events </dev/null 2>server.err
-	run -1 consume --idle "$(scaled 3)"
-	[[ $output == *"may not be empty"* ]]
+	run -75 consume --idle "$(scaled 3)"
+	[[ $output == *"error[busy]"* ]]
+}
+
+@test "--idle exits with 75 while a record is in a backoff, or its group is paused" {
+	serve replicated
+	events a | publish replicated
+	run -75 consume --ordered --backoff 1h --idle 200ms -- false
+	[[ $output == *"error[busy]"*"retry"* ]]
+	stream pause db
+	run -75 consume --ordered --idle 200ms -- true
+	[[ $output == *"error[busy]"*"pause"* ]]
 }
 
 @test "a member warns of a record without the key" {

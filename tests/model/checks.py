@@ -201,6 +201,7 @@ class Checker:
                 allowed |= {"full": {74}, "closed": {141}, "missing": {127}, None: set()}[process.broken]
                 allowed |= {0, 1, 65, 74} if process.limited else set()
                 allowed |= {69} if {"--idle", "--for", "--to"} & set(process.arguments) else set()  # a producer is missing
+                allowed |= {75} if "--idle" in process.arguments and {"--as", "--reply"} & set(process.arguments) else set()
                 if any(GAP.search(message) for message in process.messages):
                     allowed -= {0, 1}
             if process.status not in allowed:

@@ -67,7 +67,7 @@ class Group:
     def consume(self, *options: object, delay: float = 0) -> None:
         """Run one member until its options end it."""
         self.session.run("mosaik-consume", self.stream.name, "--as", self.name, *self.order, *options, "--attempts", "inf",
-                         "--persistent", "--", sys.executable, "-IS", WORKER, self.log, delay, allowed=(1, 69))
+                         "--persistent", "--", sys.executable, "-IS", WORKER, self.log, delay, allowed=(1, 69, 75))
 
     def has_finished(self) -> bool:
         output = self.session.insist("mosaik-stream", "groups", self.stream.name, "-j", *WAIT).output

@@ -1,9 +1,13 @@
 /* batch_queue.c - see batch_queue.h. */
-#include "cmd/mosaik-consume/batch_queue.h"
+#include "client/consume/batch_queue.h"
 
 void batch_queue_fini(struct batch_queue *queue)
 {
-	ASSERT(queue_is_empty(&queue->records));
+	struct batched record;
+
+	while (queue_take(&queue->records, &record, sizeof record))
+		blob_drop(record.framed);
+	batch_fini(&queue->next);
 	queue_fini(&queue->records);
 }
 

@@ -1,19 +1,9 @@
 /* output_batch.c - see output_batch.h. */
-#include "cmd/mosaik-consume/output_batch.h"
+#include "client/consume/output_batch.h"
 
 #include "core/base/memory.h"
-
-/* index: of the record in the batch, counting those that the filter excluded. */
-static size_t framed_size(const struct output_batch *batch, struct bytes record, uint64_t index)
-{
-	struct record_origin origin = {.stream = NULL};
-
-	if (batch->provenance != NULL) {
-		origin = batch->provenance->record;
-		origin.sequence += index;
-	}
-	return record_framed_size(batch->framing, record, &origin);
-}
+#include "streams/records/picking.h"
+#include "streams/records/records.h"
 
 struct boundaries output_batch_locate(const struct output_batch *batch, uint64_t bytes)
 {
@@ -25,8 +15,8 @@ struct boundaries output_batch_locate(const struct output_batch *batch, uint64_t
 
 		while (index / 8 < batch->picked.size && !picking_bit(batch->picked, index))
 			index++;
-		after = (struct boundary){before.bytes + framed_size(batch, record, index), batch->position + index + 1,
-			before.records + 1};
+		after = (struct boundary){before.bytes + batch->framed_size(&batch->format, record, batch->first + index),
+			batch->position + index + 1, before.records + 1};
 		if (after.bytes > bytes)
 			return (struct boundaries){before, after};
 		before = after;
@@ -39,6 +29,6 @@ void output_batch_free(struct output_batch *batch)
 	if (batch == NULL)
 		return;
 	blob_drop(batch->message);
-	memory_free(batch->provenance);
+	memory_free(batch->format.metadata);
 	memory_free(batch);
 }

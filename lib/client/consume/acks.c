@@ -4,7 +4,7 @@
  * If a consumer is killed, its unacknowledged records are redelivered, so it acknowledges after 50 ms or 1 MiB. A pipe gives no
  * event when it is read. It is polled with backoff, because its reader may never continue.
  */
-#include "cmd/mosaik-consume/acks.h"
+#include "client/consume/acks.h"
 
 #include "core/base/backoff.h"
 

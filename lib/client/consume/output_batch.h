@@ -5,15 +5,24 @@
 #ifndef CONSUME_OUTPUT_BATCH_H
 #define CONSUME_OUTPUT_BATCH_H
 
-#include "cmd/mosaik-consume/provenance.h"
+#include "core/base/blob.h"
+
+/* How the driver frames the records of one batch. Only the driver interprets it. */
+struct batch_format {
+	unsigned framing;
+	void *metadata; /* released with memory_free; may be NULL */
+};
+
+/* Returns the bytes of output for a record. */
+typedef size_t framed_size_of(const struct batch_format *format, struct bytes record, uint64_t offset);
 
 struct output_batch {
-	enum framing framing;
-	struct blob *message;          /* owned */
-	struct bytes records;          /* inside message */
-	struct bytes picked;           /* inside message; see struct record_origin */
-	struct provenance *provenance; /* owned; NULL unless the framing is json */
-	uint64_t position;             /* before the first record: an offset, or for a group member a count */
+	struct batch_format format; /* owned */
+	framed_size_of *framed_size;
+	struct blob *message; /* owned */
+	struct bytes records, picked; /* inside message, as in struct streams_fact */
+	uint64_t first; /* the offset to which `picked` refers */
+	uint64_t position; /* before the first record; see readings.h */
 };
 
 /* A point between two records. */

@@ -8,8 +8,8 @@
 #define CONSUME_ACKS_H
 
 #include "core/base/queue.h"
-#include "cmd/mosaik-consume/readings.h"
-#include "cmd/mosaik-consume/output_batch.h"
+#include "client/consume/readings.h"
+#include "client/consume/output_batch.h"
 
 struct acks {
 	struct queue marks;   /* struct ack_mark, in delivery order */

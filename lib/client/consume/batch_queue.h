@@ -23,7 +23,7 @@ struct batch_queue { /* starts zeroed */
 	struct work_batch next;
 };
 
-void batch_queue_fini(struct batch_queue *queue); /* it must be empty */
+void batch_queue_fini(struct batch_queue *queue);
 size_t batch_queue_count(const struct batch_queue *queue);
 void batch_queue_put(struct batch_queue *queue, const struct batched *record); /* takes `framed` */
 /* Returns when the next batch starts; MSEC_NEVER: the queue is empty. */

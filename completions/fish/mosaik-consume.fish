@@ -46,6 +46,8 @@ complete -c mosaik-consume -l strict -d 'exit with status 65 if a record is miss
 complete -c mosaik-consume -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-consume -l ticket -r -F -d 'present this ticket'
 complete -c mosaik-consume -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'
+complete -c mosaik-consume -l share -d 'receive from the host that uses a new code'
+complete -c mosaik-consume -l advertise -x -d 'put this address into the code'
 complete -c mosaik-consume -l require-ticket -r -F -d 'read only from producers with a ticket signed by this key'
 complete -c mosaik-consume -l order-by -x -d 'keep order for each value of this JSON member'
 complete -c mosaik-consume -l ordered -d 'run one record at a time, in order'

@@ -56,6 +56,8 @@ complete -c mosaik-produce -l linger -x -d 'wait this long for the last acknowle
 complete -c mosaik-produce -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-produce -l ticket -r -F -d 'present this ticket'
 complete -c mosaik-produce -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'
+complete -c mosaik-produce -l share -d 'send stdin to the host that uses a new code'
+complete -c mosaik-produce -l advertise -x -d 'put this address into the code'
 complete -c mosaik-produce -l require-ticket -r -F -d 'refuse consumers without a ticket signed by this key'
 complete -c mosaik-produce -l replicated -d 'publish to the replicas of mosaik-stream'
 complete -c mosaik-produce -l no-compress -d 'do not compress the records of a replicated stream'

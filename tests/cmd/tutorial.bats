@@ -12,14 +12,14 @@ readme=$BATS_TEST_DIRNAME/../../README.md
 # Removes prompts and empty lines, and reduces white space to single blanks.
 squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 
-@test "README.md: every command succeeds in one shell, and the data survives a restart" {
+@test "README.md: every command succeeds in two shells, and the data survives a restart" {
 	# shellcheck disable=SC2034  # used by typist.bash
 	declare -gA keys shell screen entered since last
 	# The daemon has its default port, on an address of this test.
 	MOSAIK_BOOTSTRAP_BIND=$host_a:6677 type_line '$' "set -o pipefail; trap 'echo error[status]' ERR"
 	try "$readme"
-	[ "${!shell[*]}" = '$' ]
-	cmp here/photos/cat.jpg here/copy/photos/cat.jpg
+	[ "${#shell[@]}" = 2 ]
+	cmp here/photos/cat.jpg b/photos/cat.jpg
 	cat >restart.md <<-'END'
 		# Restart
 		```console

@@ -7,8 +7,8 @@
 #
 # A block without prompts is meant for pasting: all of it is typed, or after a line that ends in "prints:" has to appear.
 # In what has to appear, "..." stands for anything, with the digits before it. 192.0.2.10 is the host a; its part is played
-# by an address of this host. A command may last until another terminal does its part: only the next line for the same
-# terminal waits for it.
+# by an address of this host. A typed mosaik-code-... stands for the newest code on the screens.
+# A command may last until another terminal does its part: only the next line for the same terminal waits for it.
 
 mark_ready=$'\036' mark_more=$'\035'     # prompts that no program prints
 host_a=127.$((RANDOM % 255)).$((RANDOM % 255)).$((1 + RANDOM % 253))
@@ -109,6 +109,8 @@ try() {
 		[ "$kind" != either ] || eventually is_settled "$who" "$text" ||
 			{ echo "not shown: $text"; tail -n 20 "${screen[$who]}"; return 1; }
 		if [ "$kind" = typed ] || { [ "$kind" = either ] && wants_more "$who"; }; then
+			[[ $text != *mosaik-code-...* ]] ||
+				text=${text/mosaik-code-.../$(grep -ahoE 'mosaik-code-[A-Za-z0-9_-]+' "${screen[@]}" | tail -n 1)}
 			type_line "$who" "$text" || return 1
 		else
 			eventually appears "$who" "$text" || { echo "not shown: $text"; return 1; }

@@ -22,6 +22,7 @@ EXCUSED_IN_BOTH = {
     "--peer": "affects only discovery; the test uses local rendezvous files",
     "--no-local": "affects only discovery; the test uses local rendezvous files",
     "--discover": "affects only discovery, and sends packets beyond loopback",
+    **dict.fromkeys(["--share", "--advertise"], "makes a network for one pipe; see tests/cmd/transfer.bats"),
     "--network-file": "another way to give --network",
     "--identity": "another way to give the key that --data stores",
     "--ticket": "access control acts before a subscription exists",

@@ -47,7 +47,9 @@
 #include "io/os/core_dump.h"
 #include "io/runtime/tunnel_server.h"
 
-#define FOUNDING_WAIT_MAX 30000 /* msec; after that, the daemon is ready and reports its fault */
+/* After these waits, the daemon counts as ready, and reports its fault. */
+#define FOUNDING_WAIT_MAX 30000 /* msec */
+#define JOINING_WAIT_MAX 15000 /* msec */
 
 struct bootstrap {
 	struct bootstrap_settings settings;
@@ -79,6 +81,7 @@ struct bootstrap {
 	struct users_watch users_watch;
 	struct first_start first_start;
 	struct peer_learner learner;
+	msec joined_by;              /* until when --detach waits for a new daemon to enter the pool; 0: it does not */
 };
 
 static bool has_stores(const struct bootstrap_settings *settings)
@@ -92,6 +95,24 @@ static void tell_stats(struct bootstrap *bootstrap)
 	stores_stats(bootstrap->stores);
 }
 
+/* The next command may create a store or stop another host, and both count on this daemon's vote. */
+static bool awaits_pool(struct bootstrap *bootstrap)
+{
+	const msec now = runtime_now(bootstrap->session.runtime);
+	struct buffer reasons = {};
+
+	if (bootstrap->first_start.phase == FIRST_START_FOUNDING)
+		return now < bootstrap->session.started_at + FOUNDING_WAIT_MAX;
+	if (bootstrap->joined_by == 0)
+		return false;
+	bool has_joined = pool_service_is_ready(bootstrap->pool, &reasons) && lock_service_readiness(bootstrap->keeper) == READINESS_READY;
+
+	buffer_fini(&reasons);
+	if (!has_joined && now >= bootstrap->joined_by)
+		warn("this daemon has not entered the pool yet, and keeps trying; 'mosaik status' shows why");
+	return !has_joined && now < bootstrap->joined_by;
+}
+
 /* It listens from the start on; whoever waits for it wants to ask its stores, too. */
 static void tell_ready(struct bootstrap *bootstrap)
 {
@@ -101,8 +122,7 @@ static void tell_ready(struct bootstrap *bootstrap)
 	if (stores_are_replaying(bootstrap->stores, runtime_now(bootstrap->session.runtime)) ||
 		lock_service_is_replaying(bootstrap->keeper))
 		return;
-	if (bootstrap->first_start.phase == FIRST_START_FOUNDING &&
-		runtime_now(bootstrap->session.runtime) < bootstrap->session.started_at + FOUNDING_WAIT_MAX)
+	if (awaits_pool(bootstrap))
 		return;
 	bootstrap->is_ready = true;
 	detach_set_serving(&bootstrap->settings, !bootstrap->is_stopping);
@@ -484,6 +504,19 @@ static void set_up_stores(struct bootstrap *bootstrap)
 		.requires_expect = settings->requires_expect};
 }
 
+/* With --expect, the others may be started only after this command has returned. */
+static bool joins_existing_pool(const struct bootstrap *bootstrap)
+{
+	const struct bootstrap_settings *settings = &bootstrap->settings;
+	const struct common *common = &settings->common;
+	struct dial local;
+
+	if (!bootstrap->pool || pool_service_registry(bootstrap->pool) || !settings->requires_expect || settings->expect > 0)
+		return false;
+	return common->peers.count > 0 || bootstrap->learner.peers.count > 0 ||
+		(!common->no_local && local_find(&common->network, &bootstrap->session.identity.public_key, &local, 1) > 0);
+}
+
 static void serve(struct bootstrap *bootstrap)
 {
 	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch, &bootstrap->setup);
@@ -493,6 +526,8 @@ static void serve(struct bootstrap *bootstrap)
 			.stores = bootstrap->stores, .setup = &bootstrap->setup, .data = bootstrap->data,
 			.locks = bootstrap->keeper, .zone = bootstrap->settings.zone,
 			 .repair_after = settings_repair_after(&bootstrap->settings)});
+	if (bootstrap->settings.detach && joins_existing_pool(bootstrap))
+		bootstrap->joined_by = bootstrap->session.started_at + JOINING_WAIT_MAX;
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
 	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));

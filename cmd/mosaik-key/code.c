@@ -9,7 +9,6 @@
 #include "mesh/access/access.h"
 #include "mesh/access/code.h"
 #include "node/known_stores.h"
-#include "node/node_refusal.h"
 #include "program/client/catalog_client.h"
 #include "program/options/printed.h"
 #include "program/options/secret_output.h"
@@ -67,7 +66,7 @@ static int answer(struct catalog_client *client)
 {
 	const bool is_listed = catalog_client_fetch_until(client, catalog_client_now(client) + ANSWER_TIMEOUT);
 
-	if (access_is_enforcing(node_access(client->node)) || node_refusal(client->node).reason == ERROR_NO_CERTIFICATE) {
+	if (access_is_enforcing(node_access(client->node)) || client->is_refused) {
 		report("not-allowed", NULL, "this network enforces host certificates, which a code cannot give; use 'mosaik access invite'");
 		client->is_refused = true;
 		return EXIT_REFUSED;

@@ -34,7 +34,7 @@ static const struct option_row rows[] = {
 		"with --share: put this address into the code"},
 	{'m', "message", OPTION_TEXT, FIELD(message, const char *), "TEXT", NULL,
 		"send TEXT as one record, and do not read stdin"},
-	{0, "replicated", OPTION_FLAG, FIELD(replicated, bool), NULL, NULL, "publish to the replicas of mosaik-stream"},
+	{'R', "replicated", OPTION_FLAG, FIELD(replicated, bool), NULL, NULL, "publish to the replicas of mosaik-stream"},
 	{0, "no-compress", OPTION_FLAG, FIELD(no_compress, bool), NULL, NULL, "with --replicated: do not compress records"},
 	{0, "resend", OPTION_FLAG, FIELD(resend, bool), NULL, NULL, "also send spooled records that may be duplicates"},
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", NULL, "publish only records above the mark of NAME"},

@@ -22,12 +22,17 @@ start() {
 }
 
 has_learned() { [ "$(wc -l <"h$1/.config/mosaik/learned-peers")" = 2 ]; }
-has_three_voters() { [ "$(on "$1" mosaik status -q | awk '$3 == "good" && $5 == 3 && $6 == 3' | wc -l)" = 3 ]; }
+
+# has_three_voters NUMBER: the map, the pool and the lock group have them, and no other node is listed.
+has_three_voters() {
+	on "$1" mosaik status -q >status.err || return
+	[ "$(awk '$3 == "good" && $5 == 3 && $6 == 3' status.err | wc -l)" = 3 ] && [ "$(grep -c ' daemon' status.err)" = 3 ]
+}
 
 # works NUMBER: the host sees the last write, and writes again under a lock.
 works() {
 	local wait
-	wait=$(scaled 60)
+	wait=$(scaled 30)
 	[ "$(on "$1" mosaik map get conf round -w "$wait")" = "$round" ]
 	round=$((round + 1))
 	on "$1" mosaik group lock -q -W "$wait" job -- mosaik map put conf round "$round" -w "$wait"
@@ -90,7 +95,7 @@ works() {
 	grep -F 'notice: started' "$(sed -n "s/.*logs to '\(.*\)';.*/\1/p" start.err)"
 	[ "$(ls -A "$config" | xargs)" = 'mosaik.conf mosaik.secret' ]
 	as a mosaik stream create events --keep 1M
-	echo tea | as a mosaik produce --replicated events
+	echo tea | as a mosaik produce -R events
 	[ "$(as a mosaik consume --to end events)" = tea ]
 	for command in 'status' 'catalog doctor' 'group lock job -- true'; do
 		# shellcheck disable=SC2086
@@ -140,7 +145,7 @@ works() {
 
 	mkdir -p a/.config/mosaik
 	echo 'network own' >a/.config/mosaik/mosaik.conf
-	[ "$(as a mosaik catalog -q --no-local me | cut -f 2)" = "$(network_hash own)" ]
+	[ "$(as a mosaik catalog -q --no-local me | cut -f 2)" = "$PWD/a/.config/mosaik/mosaik.conf" ]
 	[ "$(as a mosaik catalog -q --no-local -n other me | cut -f 2)" = "$(network_hash other)" ]
 	for word in NETWORK NETWORK_ID NETWORK_FILE BOOTSTRAP_NETWORK HOST_CONFIG; do
 		run -64 as a env "MOSAIK_$word=" mosaik map get conf key

@@ -502,6 +502,7 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 					.awaited = backlog.awaited,
 					.kept = backlog.kept,
 					.is_on_hold = backlog.is_on_hold,
+					.detail = name_or_empty(backlog.running_hosts),
 					.finished = backlog.finished,
 					.delayed = backlog.waiting,
 					.is_archive = backlog.is_archive,

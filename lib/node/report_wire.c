@@ -13,7 +13,7 @@
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
 #define LAYOUT_MAX 30 /* fields that this version knows, without the kind */
-#define OMISSIONS_MAX 6
+#define OMISSIONS_MAX 7
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -86,7 +86,7 @@ static const struct report_field {
 	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
 	[REPORT_BACKLOG] = {BACKLOG_FIELDS, FIELD(backlog.delay.kind), FIELD(backlog.delay.offset), FIELD(backlog.delay.amount),
 		FIELD(backlog.kept), FIELD(backlog.awaited), FIELD(backlog.is_on_hold), FIELD(backlog.finished),
-		FIELD(backlog.delayed)},
+		FIELD(backlog.delayed), FIELD_AS(AS_OPTIONAL_TEXT, backlog.detail)},
 	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
@@ -132,7 +132,7 @@ static_assert(MEMORY_PARTS == 8, "the layout of REPORT_ACCOUNT lists every part"
 static const uint8_t omissions[REPORT_KINDS][OMISSIONS_MAX] = {[REPORT_GROUP] = {2, 4, 8},
 	[REPORT_TROUBLE] = {3},
 	[REPORT_COUNTS] = {5},
-	[REPORT_BACKLOG] = {1, 3, 5, 8, 11, 12},
+	[REPORT_BACKLOG] = {1, 2, 4, 6, 9, 12, 13},
 	[REPORT_HOLDER] = {1, 3, 6},
 	[REPORT_ABSENT] = {1, 2},
 	[REPORT_GATE] = {2}};

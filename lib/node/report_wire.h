@@ -19,7 +19,8 @@
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
  *                  Further fields, if they have content: is archive, lost, blocked, stall
  *                  A delayed group appends: kind, offset, amount             see ledger/group_delay.h; not in a HOLDER
- *                  After those, if they have content: kept, awaited consumer; then is on hold, finished; then delayed
+ *                  After those, if they have content: kept, awaited consumer; then is on hold, finished; then delayed;
+ *                  then, as `detail`, the hosts that its hold waits for
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
@@ -248,7 +249,7 @@ struct report_backlog {
 	bool is_on_hold; /* only for a BACKLOG */
 	uint64_t finished; /* likewise; see struct group_backlog */
 	uint64_t delayed; /* likewise; records that wait for their next attempt */
-	/* The rest is only for a HOLDER, whose `group` identifies it, and whose `label` is HOST:DIRECTORY. */
+	/* The rest, except `detail`, is only for a HOLDER, whose `group` identifies it, and whose `label` is HOST:DIRECTORY. */
 	uint64_t kind, fate; /* enum backlog_kind, enum report_fate */
 	msec age; /* since the holder has sent these figures */
 	struct bytes name; /* of the stream; may be empty */

@@ -172,6 +172,8 @@ fail_records() { # COUNT OPTION...
 	eventually grep -qx a ran
 	run -124 mosaik-stream pause orders g -w 1 -W "$(scaled 60)"
 	[[ $output == *web7* ]]
+	notes | grep -x on-hold
+	grep -q 'commands may run on web7' status.json
 	kill -KILL "$pid"
 	flock -u 8
 	stream pause g

@@ -285,8 +285,9 @@ static void note_hold(struct overview *overview, const struct backlog_row *row, 
 	uint64_t waiting = u64_less(row->records, row->in_flight);
 
 	overview_add_problem(overview, is_queue ? &held_queue : &held_group,
-		"%s is on hold, with %" PRIu64 " %s%s waiting and %" PRIu64 " running", subject, waiting,
-		is_queue ? "job" : "record", plural(waiting), row->in_flight);
+		"%s is on hold, with %" PRIu64 " %s%s waiting and %" PRIu64 " running%s%s", subject, waiting,
+		is_queue ? "job" : "record", plural(waiting), row->in_flight, row->detail[0] ? "; commands may run on " : "",
+		row->detail);
 }
 
 static void note_slow_consumer(struct overview *overview, const struct backlog_row *row, const char *subject)

@@ -210,6 +210,8 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		if (producer->options.keep == 0 && account->open_count > 0)
 			size.written_at = open_record_of(account->open.next)->written_at;
 	}
+	if (account->is_on_hold)
+		crew_list_running_hosts(crew, backlog.running_hosts);
 	set_size(&backlog, now, size);
 	return backlog;
 }

@@ -22,6 +22,7 @@
 #include "core/base/pace.h"
 #include "mesh/tickets/peer_rule.h"
 #include "streams/ledger/group_delay.h"
+#include "streams/ledger/member_hosts.h"
 #include "streams/records/record_form.h"
 #include "core/wire/stamp.h"
 #include "core/work/retry_policy.h"
@@ -198,6 +199,7 @@ struct group_backlog {
 	uint64_t damaged; /* unreadable records that count as lost once the group reaches them */
 	bool is_paused;                    /* an ordered group has lost records, and delivers none until that is dismissed */
 	bool is_on_hold;                   /* an operator has paused it */
+	char running_hosts[HOST_LIST_SIZE]; /* on hold: those that the pause waits for */
 	uint64_t waiting;                  /* of `records`: those that wait for their next attempt */
 	uint64_t finished;                 /* records acknowledged at this producer, or at this leader in its term */
 	uint64_t members;                  /* connected now */

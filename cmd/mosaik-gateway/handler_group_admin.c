@@ -35,7 +35,7 @@ static void put_rows(struct task *task, const struct consumer_admin *admin)
 	     lists_groups = task->request.action == API_DO_LIST_GROUPS;
 	struct column columns[RECORD_ROW_COLUMNS];
 
-	group_rows_record_columns(is_delayed, false, columns);
+	group_rows_record_columns(is_delayed, ROW_ENDS_WITH_CAUSE, columns);
 	struct listing *listing = listing_new_lines(&task->output, lists_groups ? group_rows_columns : columns);
 
 	if (lists_groups)

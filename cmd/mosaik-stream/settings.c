@@ -46,6 +46,7 @@ static const struct option_row rows[] = {
 	{0, "now", OPTION_FLAG, FIELD(records.now, bool), NULL, NULL, "end the wait of delayed records instead"},
 	{0, "all", OPTION_FLAG, FIELD(records.all, bool), NULL, NULL, "select all records, and succeed if there is none"},
 	{0, "delayed", OPTION_FLAG, FIELD(records.delayed, bool), NULL, NULL, "list records that wait for a retry instead"},
+	{0, "content", OPTION_FLAG, FIELD(records.content, bool), NULL, NULL, "also print each record, as the column data"},
 	{0, "assume-dead", OPTION_FLAG, FIELD(assume_dead, bool), NULL, NULL, "confirm that lost workers have ended"},
 	{.name = NULL},
 };
@@ -63,8 +64,8 @@ static const struct stream_row subcommands[] = {
 		replicas_serve, 1, 1},
 	{{"info", "STREAM", "print the offsets, size and settings", .options = "local columns id"}, verbs_info, 1, 1},
 	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
-	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "delayed local columns id"}, verbs_failed,
-		1, 2},
+	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "delayed content local columns id"},
+		verbs_failed, 1, 2},
 	{{"retry", "STREAM GROUP [N|-]", "redeliver all failed records, or offset N", .options = "now assume-dead all id"},
 		verbs_retry, 2, 3},
 	{{"dismiss", "STREAM GROUP [N|-]", "clear the lost count; discard N or --all", .options = "all id"}, verbs_dismiss, 2,

@@ -105,6 +105,9 @@ load gateway
 	post 403 lock/l/acquire
 	get 400 map/m/len
 	get 403 map/m/len -d '' -H 'Origin: null'
+	get 403 map/m/len -d '' -H 'Origin: null' -H 'Mosaik-Read: {}'
+	get 405 map/m/clear -H 'Mosaik-Read: {}'
+	get 405 pqueue/q/claim -H 'Mosaik-Read: {}'
 	get 403 status -H 'Host: localhost.example'
 	get 431 status -H "Padding: $(printf %017000d 0)"
 	[[ $reply == *"limit of 16384 bytes"* ]]

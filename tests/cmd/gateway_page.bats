@@ -80,7 +80,11 @@ filter_by() {
 	eventually shows '#reasons' 'voter-down web3'
 	eventually shows '#reasons code' 'mosaik node remove web3'
 	eventually shows '#hosts .bad' web3
-	eventually shows '#stores tr' 'confdegradedno crash2 of 3'
+	eventually shows '#stores tr' 'confdegradedno crash2 of 3, 1 down'
+	filter_by down
+	shows '#addresses' web3
+	run ! shows '#addresses' web1
+	filter_by ' '
 	fits_screens degraded
 	has_cell stores conf Hosts 'web1, web2, web3'
 	filter_by 'MAP conf'
@@ -147,6 +151,79 @@ filter_by() {
 	mosaik map create earlier --on first
 	eventually has_cell stores earlier Hosts h1
 	holds 'getSelection().toString().trim() === "near"'
+	browser errors
+	[ "$result" = '[]' ]
+}
+
+@test "the page counts the jobs of a paused queue, and shows failed jobs and records as text" {
+	command -v chromium >/dev/null || skip "needs chromium"
+	local queue="o'jobs" bold='<b>bold</b>' script='<img src=x onerror=alert(1)>'
+	fail_jobs() { # QUEUE
+		mosaik pqueue push "$1" 1 "$bold" "$script"
+		mosaik pqueue work "$1" --attempts 1 -c 1 --persistent -- \
+			sh -c 'while read -r line; do echo "{\"ok\":false,\"error\":\"<i>no disk</i>\"}"; done' 2>>worker.err
+	}
+	start h1
+	for name in "$queue" a; do mosaik pqueue create -q "$name"; done
+	for name in orders bare; do mosaik stream create -q $name; done
+	fail_jobs "$queue"
+	seq 4 | mosaik pqueue add "$queue" 1 - >keys
+	seq 2 | mosaik pqueue add "$queue" 1 - --delay 1h >>keys
+	background mosaik pqueue work "$queue" -- tail --pid $$ -f /dev/null 2>>worker.err
+	eventually eval '[ "$(mosaik pqueue len "$queue" --running)" = 1 ]'
+	mosaik pqueue pause "$queue"
+	mosaik stream create-group orders büro --attempts 1
+	mosaik produce --replicated orders -m "$script"
+	run mosaik consume --name worker7 --as büro -c 1 orders -- false
+	(umask 077 && for permissions in metrics status "status read:pqueue/* read:stream/*"; do
+		echo "$(openssl rand -hex 16) $permissions"
+	done >token)
+	token_number() { sed -n "$1s/ .*//p" token; }
+	address=$(free_address)
+	start_gateway
+	start_browser
+	browser open "http://$address/"
+	eventually shows '#login' 'Enter the token'
+	browser type "$(token_number 1)"
+	eventually shows '#login' 'the token lacks status'
+	browser type "$(token_number 2)"
+
+	eventually has_cell backlogs 'orders / büro' Failed 1
+	row() { holds "[...document.querySelector('#backlogs [data-key^=\"o\\'\"]').cells].slice(1, 6).map(c => c.textContent).join() === '$1'"; }
+	eventually row '1 failed on hold,3,1,2,1'
+	run ! shows '#backlogs' bare
+	toggle() { browser eval 'document.querySelectorAll("#backlogs button").forEach((_, n) => backlogs.querySelectorAll("button")[n].click())'; }
+	toggle
+	eventually shows '#backlogs .detail' 'the token lacks read:pqueue/'
+	toggle
+	browser eval "sessionStorage.setItem('mosaik-token', '$(token_number 3)')"
+	toggle
+	eventually shows '#backlogs dt' "$bold"
+	shows '#backlogs dd' '<i>no disk</i>'
+	eventually shows '#backlogs dd' '1 attempt, status 1, on worker7, at '
+	holds "[...backlogs.querySelectorAll('pre')].map(e => e.textContent).join() === '$script,$script'"
+	holds '!document.querySelector("main b, main i, main img")'
+	fits_screens failed
+	browser screen '400 light'
+	holds '(stores.scrollLeft = 999, stores.scrollLeft > 0 && stores.querySelector("td").getBoundingClientRect().left > 0)'
+
+	for word in on-hold 'on hold'; do
+		filter_by "$word"
+		shows '#backlogs' '1 of 3 rows'
+	done
+	filter_by since # a tooltip has that word
+	shows '#backlogs' '0 of 3 rows'
+	filter_by h1
+	shows '#backlogs' büro
+
+	# The new problem has the same advice for another queue, and sorts first.
+	selected() { browser eval 'getSelection().toString()' && jq -r . <<<"$result"; }
+	browser eval 'getSelection().selectAllChildren([...reasons.querySelectorAll("code")].find(e => e.textContent.includes("pqueue")))'
+	command=$(selected)
+	[[ $(bash -c "$command") == *"$bold"* ]]
+	fail_jobs a
+	eventually shows '#reasons' "pqueue 'a' has 1 failed job"
+	[ "$(selected)" = "$command" ]
 	browser errors
 	[ "$result" = '[]' ]
 }

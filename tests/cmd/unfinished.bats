@@ -35,6 +35,62 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	[[ $output == *"error[missed]"*"before offset 10 were deleted"* ]]
 }
 
+@test "a group without members passes the records that its filter excludes, also after a restart" {
+	start h1
+	mosaik stream create orders -q --keep unfinished
+	mosaik stream create-group orders nine --prefix 9
+	publish 20
+	eventually has_group nine offset,backlog,lost '8 1 0'
+	eventually has_info first 8
+	stop h1
+	start h1
+	publish 90
+	eventually has_group nine offset,backlog '8 3'
+	gateway g
+	post 200 stream/orders/claim '{"as":"nine"}' '*"data":"9"*'
+	[[ $reply != *again* ]]
+	post 200 stream/orders/ack "$(lease_of "$reply")"
+	[ "$(mosaik consume --as nine -c 2 orders -- sh -c 'echo "$(cat) ${MOSAIK_AGAIN:-0}"' | xargs)" = '9 0 90 0' ]
+	eventually has_info records 0
+}
+
+@test "at the quota publishers wait, and no record is deleted" {
+	start h1
+	mosaik stream create orders -q --keep unfinished --quota 64K
+	mosaik stream create-group orders billing
+	head -c 150000 /dev/urandom | base64 -w 1000 >records
+	head -n 100 records | mosaik produce --replicated orders
+	background mosaik produce --replicated orders < <(tail -n +101 records) 2>producer.err
+	eventually grep -q 'quota is reached' producer.err
+	has_info first,state '0 full'
+	eventually eval "mosaik status | grep \"stream 'orders' .* of its quota.*'mosaik stream edit orders --quota \""
+	gateway g
+	post 503 stream/orders/append '{"data":"x"}' '*"error":"full"*quota*'
+	mosaik consume --as billing -c 200 orders | cmp - records
+	eventually has_info records,state '0 open'
+}
+
+@test "failed shows the host, time, error and content, and a delayed record keeps its error" {
+	start h1
+	mosaik stream create orders -q
+	mosaik stream create-group orders once --attempts 1
+	mosaik stream create-group orders later --backoff 1h
+	printf 'a\tb\n' | mosaik produce --replicated orders
+	for group in once later; do
+		background mosaik consume --name worker7 --as $group --persistent orders -- \
+			sh -c 'while read -r line; do echo "{\"ok\":false,\"error\":\"no disk\"}"; done' 2>>workers.err
+	done
+	cause() { mosaik stream failed orders "$@" -j | jq -e '.host == "worker7" and .last_error == "no disk" and now - .failed_at / 1000 < 600'; }
+	lists() { [ -n "$(mosaik stream failed orders "$@")" ]; }
+	eventually lists once
+	eventually lists later --delayed
+	cause once
+	cause later --delayed
+	[ "$(mosaik stream failed orders --content | cut -f 1,2,5)" = $'once\t0\ta\\tb' ]
+	mosaik status -j | jq -e '.backlogs[] | select(.group == "later") | .delayed == 1 and .ready == 0'
+	mosaik catalog metrics | grep '^mosaik_backlog_delayed_records{.*"later".* 1$'
+}
+
 @test "an edit deletes finished records only with --force, and the last group leaves the rest" {
 	start h1
 	mosaik stream create orders -q

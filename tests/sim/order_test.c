@@ -242,7 +242,8 @@ static void check_committed(struct order_world *world, size_t leader)
 	for (uint64_t offset = 0; offset < checkpoint.cursor; offset++) {
 		struct model_record *record = &world->record[offset];
 		struct checkpoint_record stored = listed(&checkpoint, offset);
-		struct bytes error = failure_texts_get(checkpoint.errors, offset).text;
+		struct failure_cause cause = failure_texts_get(checkpoint.errors, offset);
+		struct bytes error = cause.is_retried ? bytes_of(NULL, 0) : cause.text;
 
 		if (stored.state == CHECKPOINT_WAITING) {
 			record->due = (msec)stored.due;

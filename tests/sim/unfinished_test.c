@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "consensus/member/group_gate.h"
+#include "consensus/member/group_internal.h"
 #include "consensus/state/settings_wire.h"
 #include "core/base/minmax.h"
 #include "core/wire/level.h"
@@ -26,16 +27,20 @@
 #define GROUPS 3 /* each has one member */
 #define FILTERED 1 /* this group selects the records with even offsets */
 #define ROOM 3
+#define BATCH_MAX 8 /* records, with a quota */
+#define BATCH_BYTES_MAX (STREAM_BATCH_OVERHEAD + 9 * BATCH_MAX)
+#define LATE_RECORDS 6 /* of RECORDS; they follow when the stream is drained */
 #define PASSES_MAX 256
 #define GROUP_ITEM 2 /* see stream_state.h */
 #define TICK 20 /* msec, as are the next two */
 #define FAULTS_UNTIL 40000
 #define FINISH_WITHIN 120000
 
-enum unfinished_counter { DELETED, CREATED, IMPLICIT, REFUSED, REWOUND, DISMISSED, REMOVED, RESTORED, COUNTERS };
+enum unfinished_counter { DELETED, CREATED, IMPLICIT, REFUSED, REWOUND, DISMISSED, REMOVED, RESTORED, FULL, SCANNED, COUNTERS };
 
 static const char *const counter_name[COUNTERS] = {"deleted records", "created groups", "groups that a member created",
-	"refused members", "rewinds", "dismissed records", "deletions of a group", "restores"};
+	"refused members", "rewinds", "dismissed records", "deletions of a group", "restores", "offers at the quota",
+	"idle groups with an exact backlog"};
 
 /* A group from its creation or rewind until the next. */
 struct model_pass {
@@ -57,6 +62,8 @@ struct model_member {
 	} running[16 * ROOM]; /* some are of lost links */
 	size_t count;
 	msec succeeded_at[RECORDS]; /* 0: never */
+	bool is_received[RECORDS];
+	size_t passes;
 	bool is_bad[RECORDS]; /* it fails until the faults end */
 	struct model_pass *live_rewind; /* at most one is uncommitted; the leader chooses its epoch */
 };
@@ -73,6 +80,8 @@ struct unfinished_world {
 	msec enable_at;
 	bool is_enabled; /* some replica has applied that */
 	bool has_trims;
+	bool has_rare_member; /* that of the filtered group often stops, and no operator changes its group */
+	struct store_settings own; /* of each replica: a quota, or nothing */
 	struct buffer request; /* of the operator, until it is sent */
 	msec request_at;
 	uint64_t *count;
@@ -113,6 +122,7 @@ static struct model_pass *add_pass(struct unfinished_world *world, size_t group,
 	ASSERT(world->passes < PASSES_MAX);
 	struct model_pass *pass = &world->pass[world->passes++];
 
+	world->member[group].passes++;
 	*pass = (struct model_pass){.epoch = 2 * world->passes + 1, .group = group, .since = world->sim->now};
 	for (uint64_t offset = 0; offset < RECORDS; offset++)
 		pass->is_skipped[offset] = offset < start || (group == FILTERED && offset % 2 == 1);
@@ -179,6 +189,10 @@ static void check_replica(struct unfinished_world *world, size_t place)
 
 	for (size_t n = 0; stream_state_group_at(state, n, &stored); n++)
 		check_group(world, &stored, summary->extents.first);
+	expect(world,
+		world->own.quota == 0 ||
+			summary->extents.bytes < world->own.quota + world->stream.cluster.members * BATCH_BYTES_MAX,
+		"the stream has grown beyond its quota");
 	world->is_enabled |= summary->retention.deletes_finished;
 	for (; world->first < summary->extents.first; world->first++) {
 		if (world->first < world->trimmed)
@@ -233,6 +247,9 @@ static void on_member_fact(struct unfinished_world *world, struct model_member *
 	for (uint64_t offset = fact->sequence; offset < fact->sequence + fact->count; offset++) {
 		bool is_long = world->sim->now < FAULTS_UNTIL && draw(world, 40) == 0;
 
+		expect(world, fact->again || !member->is_received[offset] || member->passes > 1,
+			"a redelivered record is not marked");
+		member->is_received[offset] = true;
 		ASSERT(member->count < sizeof member->running / sizeof member->running[0]);
 		member->running[member->count++] = (struct running_record){fact->link, offset,
 			world->sim->now + (msec)draw(world, is_long ? 3000 : 40)};
@@ -347,6 +364,9 @@ static void operate(struct unfinished_world *world, size_t group, bool may_remov
 			return;
 		checkpoint = new_group(world, group, target);
 		request_put(world, group, 0, &checkpoint);
+	} else if (group == FILTERED && world->has_rare_member && world->sim->now < FAULTS_UNTIL) {
+		if (world->member[group].consumer)
+			stop_member(world, &world->member[group]);
 	} else if (may_remove && world->has_trims && draw(world, 2) == 0) {
 		world->trimmed = u64_max(world->trimmed, target);
 		request(world, &(struct stream_command){STREAM_TRIM, .offset = target});
@@ -438,8 +458,11 @@ static void tick_leader(struct unfinished_world *world, size_t leader)
 	} else if (world->to_restore > 0) {
 		continue_restore(world, state_at(world, leader), &command);
 	} else if (next < world->offered) {
+		uint64_t end = world->own.quota > 0 ? u64_min(world->offered, next + BATCH_MAX) : world->offered;
+
+		world->count[FULL] += world->own.quota > 0 && summary->extents.bytes >= world->own.quota;
 		stream_command_encode(&(struct stream_command){STREAM_APPEND, .id = {{1}}, .confirmed = next,
-					      .batch = batch_of(next, world->offered, &room)},
+					      .batch = batch_of(next, end, &room)},
 			&command);
 	}
 	buffer_fini(&room);
@@ -472,6 +495,7 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 	if (member) {
 		turn_member(world, member);
 	} else {
+		world->stream.cluster.host[node->place].group->options.own_settings = &world->own;
 		stream_cluster_turn(&world->stream, node->place);
 		check_replica(world, node->place);
 	}
@@ -484,7 +508,7 @@ static void on_tick(struct sim *sim, void *subject)
 	size_t leader;
 
 	if (sim->now < FAULTS_UNTIL && draw(world, 15) == 0)
-		world->offered = u64_min(world->offered + draw(world, 6), RECORDS);
+		world->offered = u64_min(world->offered + draw(world, 6), RECORDS - LATE_RECORDS);
 	if (world->request.size > 0 && sim->now >= world->request_at && stream_cluster_find_leader(&world->stream, &leader))
 		stream_cluster_propose(&world->stream, leader, &world->request);
 	if (draw(world, 10) == 0 && stream_cluster_find_leader(&world->stream, &leader))
@@ -534,6 +558,47 @@ static bool is_drained(struct unfinished_world *world)
 	return world->first == world->offered || !stream_state_group_at(state_at(world, leader), 0, &stored);
 }
 
+/* Returns UINT64_MAX if there is no leader, or the filtered group does not exist. */
+static uint64_t idle_backlog(struct unfinished_world *world, uint64_t *next)
+{
+	struct group_checkpoint checkpoint;
+	struct stream_checkpoint stored;
+	size_t leader;
+
+	if (!stream_cluster_find_leader(&world->stream, &leader) || !find_group(state_at(world, leader), FILTERED, &stored))
+		return UINT64_MAX;
+	const struct stream_extents *extents = &stream_state_summary(state_at(world, leader))->extents;
+
+	ASSERT(checkpoint_decode(stored.bytes, &checkpoint) == OK);
+	uint64_t backlog = checkpoint_summarize(&checkpoint, extents->first, extents->next).backlog;
+
+	checkpoint_records_fini(&checkpoint.records);
+	*next = extents->next;
+	return backlog;
+}
+
+/* Of the records that arrive while the filtered group has no member, only the selected ones are its backlog. */
+static void check_idle_group(struct unfinished_world *world)
+{
+	msec until = world->sim->now + FINISH_WITHIN;
+	uint64_t next = 0;
+	size_t leader;
+
+	if (world->request.size > 0 || idle_backlog(world, &next) != 0 || !world->member[FILTERED].consumer)
+		return;
+	stop_member(world, &world->member[FILTERED]);
+	if (stream_cluster_find_leader(&world->stream, &leader))
+		stream_cluster_depose(&world->stream, leader, world->member[0].node->place);
+	sim_run_until(world->sim, world->sim->now + 3000);
+	sim_heal(world->sim);
+	world->offered += LATE_RECORDS;
+	while (!world->stream.cluster.failure && (idle_backlog(world, &next) != LATE_RECORDS / 2 || next != world->offered)) {
+		sim_run_until(world->sim, world->sim->now + 500);
+		expect(world, world->sim->now < until, "excluded records are the backlog of a group without members");
+	}
+	world->count[SCANNED]++;
+}
+
 static void play(struct unfinished_world *world)
 {
 	struct sim *sim = world->sim;
@@ -551,6 +616,8 @@ static void play(struct unfinished_world *world)
 		sim_run_until(sim, sim->now + 500);
 		expect(world, sim->now < FAULTS_UNTIL + FINISH_WITHIN, "finished records are not deleted");
 	}
+	if (!world->stream.cluster.failure)
+		check_idle_group(world);
 }
 
 static void choose_workload(struct unfinished_world *world)
@@ -561,6 +628,9 @@ static void choose_workload(struct unfinished_world *world)
 	ASSERT(criteria_encode(&even, 1, &world->filter) == OK);
 	world->stream.timing = raft_timing_default; /* heartbeats are most of the cost of a seed */
 	world->has_trims = draw(world, 2) == 0;
+	world->has_rare_member = draw(world, 3) == 0;
+	if (draw(world, 3) == 0)
+		store_settings_set_number(&world->own, SETTING_QUOTA, 500 + draw(world, 1000));
 	if (draw(world, 3) == 0)
 		world->offered = world->to_restore = 2 + draw(world, 40);
 	else if (draw(world, 2) == 0)

@@ -224,7 +224,8 @@ static void print_warnings(struct publication *self, msec now)
 	self->damaged = self->forwarder.damaged;
 	if ((appender->is_full || self->spool.lacks_space) && now >= self->full_quiet_until) {
 		warn("stream '%s': %s; waiting for space, which only -W limits", self->stream,
-			appender->is_full ? "the disks of its replicas are full" : "the disk of the spool is full");
+			appender->is_full ? "its quota is reached, or the disks of its replicas are full"
+					  : "the disk of the spool is full");
 		self->full_quiet_until = now + WARNING_EVERY;
 	}
 	if (!appender_is_done(appender) && appender->check != APPENDER_REPLACED &&

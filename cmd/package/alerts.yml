@@ -97,7 +97,7 @@ groups:
     labels: {severity: critical}
     annotations: {summary: "Jobs that the queue {{ $labels.store }} has evicted: {{ $value }}."}
   - alert: MosaikJobsFailed
-    expr: max by (store) (mosaik_store_jobs_failed) > 0
+    expr: max by (store) (mosaik_store_jobs_failed > 0 or mosaik_store_schedules_failed > 0)
     labels: {severity: warning}
     annotations: {summary: "Failed jobs in the queue {{ $labels.store }}: {{ $value }}."}
   # A spool cannot write or send, a followed file cannot be read, their publisher has vanished, or a group is paused.

@@ -160,8 +160,8 @@ filter_by() {
 	local queue="o'jobs" bold='<b>bold</b>' script='<img src=x onerror=alert(1)>'
 	fail_jobs() { # QUEUE
 		mosaik pqueue push "$1" 1 "$bold" "$script"
-		mosaik pqueue work "$1" --attempts 1 -c 1 --persistent -- \
-			sh -c 'while read -r line; do echo "{\"ok\":false,\"error\":\"<i>no disk</i>\"}"; done' 2>>worker.err
+		mosaik pqueue work "$1" --attempts 1 -c 1 --persistent -j -- \
+			jq --unbuffered -c '{id, ok: false, error: "<i>no disk</i>"}' 2>>worker.err
 	}
 	start h1
 	for name in "$queue" a; do mosaik pqueue create -q "$name"; done

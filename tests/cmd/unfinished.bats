@@ -77,8 +77,8 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	mosaik stream create-group orders later --backoff 1h
 	printf 'a\tb\n' | mosaik produce --replicated orders
 	for group in once later; do
-		background mosaik consume --name worker7 --as $group --persistent orders -- \
-			sh -c 'while read -r line; do echo "{\"ok\":false,\"error\":\"no disk\"}"; done' 2>>workers.err
+		background mosaik consume --name worker7 --as $group --persistent -j orders -- \
+			jq --unbuffered -c '{id, ok: false, error: "no disk"}' 2>>workers.err
 	done
 	cause() { mosaik stream failed orders "$@" -j | jq -e '.host == "worker7" and .last_error == "no disk" and now - .failed_at / 1000 < 600'; }
 	lists() { [ -n "$(mosaik stream failed orders "$@")" ]; }

@@ -23,7 +23,7 @@ static void put_head(struct buffer *out, size_t items)
 void store_info_complete(struct store_info *info, const char *kind)
 {
 	struct store_settings defaults = store_settings_defaults(kind);
-	struct store_settings named = store_settings_select(&info->settings, defaults.named);
+	struct store_settings named = store_settings_select(&info->settings, store_settings_of_kind(kind));
 
 	info->settings = store_settings_select(&defaults, ~SETTING_BIT(SETTING_REPLICAS));
 	store_settings_apply(&info->settings, &named);

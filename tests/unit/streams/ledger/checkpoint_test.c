@@ -104,6 +104,51 @@ static void format_3_is_read_and_written_unchanged(void **state)
 	buffer_fini(&again);
 }
 
+/* Never change these bytes. Record 2 has failed for good, and record 4 waits for its next attempt. */
+static void the_causes_of_failures_are_read_and_written_unchanged(void **state)
+{
+	static const char stored[] = "\x8f\x04\x61g\x40\x08\x09\x00\x01\x00"
+				     "\x55\x02\x03\x00\x05\x18\x41\x02\x01\x05\x1b\x00\x00\x01\x8b\xcf\xe5\x68\x00\x01\x01\x03"
+				     "\x82\x83\x00\x40\x14\x40\x82\x19\x03\xe8\x19\xea\x60\xf5\x58\x2c"
+				     "\x00\x00\x00\x00\x00\x00\x00\x02\x80\x02\x00\x00\x00\x00\x00\x00\x00\x00\x07\x02h1no"
+				     "\x00\x00\x00\x00\x00\x00\x00\x04\x80\x00\x01\x00\x00\x00\x00\x00\x00\x00\x09\x00"
+				     "\x40\x40";
+	struct group_checkpoint read;
+	struct buffer again = {0};
+
+	(void)state;
+	assert_int_equal(checkpoint_decode(bytes_of(stored, sizeof stored - 1), &read), OK);
+	struct failure_cause failed = failure_texts_get(read.errors, 2), delayed = failure_texts_get(read.errors, 4);
+
+	assert_true(bytes_equal(failed.text, bytes_of_text("no")) && bytes_equal(failed.host, bytes_of_text("h1")));
+	assert_true(failed.time == 7 && !failed.is_retried && delayed.time == 9 && delayed.is_retried);
+	checkpoint_encode(&read, &again);
+	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored - 1)));
+	assert_true(checkpoint_needs(buffer_bytes(&again)) & SKILL_V0_9);
+	for (size_t size = 25; size < read.errors.size; size++)
+		assert_false(failure_texts_are_valid(bytes_of(read.errors.data, size)));
+	checkpoint_records_fini(&read.records);
+	buffer_fini(&again);
+}
+
+static void retries_never_displace_the_cause_of_a_failed_record(void **state)
+{
+	struct buffer errors = {0};
+
+	(void)state;
+	failure_texts_set(&errors, 0, (struct failure_cause){.time = 1});
+	for (uint64_t n = 1; n <= 2 * FAILURE_TEXTS_MAX; n++)
+		failure_texts_set(&errors, n, (struct failure_cause){.time = 2, .is_retried = true});
+	assert_int_equal(failure_texts_get(buffer_bytes(&errors), 2 * FAILURE_TEXTS_MAX).time, 2);
+	for (uint64_t n = 1; n < FAILURE_TEXTS_MAX; n++)
+		failure_texts_set(&errors, n, (struct failure_cause){.time = 3});
+	failure_texts_set(&errors, UINT32_MAX, (struct failure_cause){.time = 4, .is_retried = true});
+	assert_int_equal(failure_texts_get(buffer_bytes(&errors), UINT32_MAX).time, 0);
+	assert_int_equal(failure_texts_get(buffer_bytes(&errors), 0).time, 1);
+	assert_true(failure_texts_are_valid(buffer_bytes(&errors)));
+	buffer_fini(&errors);
+}
+
 /* Never change these bytes. The group is rewound from offset 8 to 2, and has lost one earlier record. */
 static void a_rewind_is_read_and_written_unchanged(void **state)
 {
@@ -140,7 +185,9 @@ static void the_largest_checkpoint_fits_a_command_and_keeps_the_newest_errors(vo
 			(struct checkpoint_record){n << 40, {UINT64_MAX}, UINT32_MAX, UINT8_MAX, CHECKPOINT_FAILED,
 				SHARED_RUNS_MAX});
 	for (uint64_t n = last - FAILURE_TEXTS_MAX; n <= last; n++)
-		failure_texts_set(&errors, n << 40, (struct failure_cause){.text = bytes_of(filler, WORK_ERROR_MAX + 1)});
+		failure_texts_set(&errors, n << 40,
+			(struct failure_cause){bytes_of(filler, WORK_ERROR_MAX + 1), 1, bytes_of(filler, ENTRY_HOST_MAX),
+				false});
 	checkpoint.errors = buffer_bytes(&errors);
 	assert_true(failure_texts_are_valid(checkpoint.errors));
 	assert_int_equal(failure_texts_get(checkpoint.errors, (last - FAILURE_TEXTS_MAX) << 40).text.size, 0);
@@ -159,6 +206,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_unfinished_record_is_counted_once_wherever_the_stream_begins),
 		cmocka_unit_test(only_the_new_fields_need_the_end_of_the_upgrade),
+		cmocka_unit_test(the_causes_of_failures_are_read_and_written_unchanged),
+		cmocka_unit_test(retries_never_displace_the_cause_of_a_failed_record),
 		cmocka_unit_test(a_rewind_is_read_and_written_unchanged),
 		cmocka_unit_test(format_3_is_read_and_written_unchanged),
 		cmocka_unit_test(the_largest_checkpoint_fits_a_command_and_keeps_the_newest_errors),

@@ -80,14 +80,8 @@ static void take_code(struct transfer *transfer, struct common *common, const st
 
 static void create_network(struct transfer *transfer, struct common *common, const struct transfer_line *line)
 {
-	const char *advertise = transfer->advertise;
-
 	if (line->first < line->argc)
 		usage_error("--share takes no operand, because it creates a network with one stream");
-	if (advertise && (!code_accepts_addresses(bytes_of_text(advertise)) || !resolve_accepts(advertise)))
-		usage_error("--advertise '%s' is not an address (HOST:PORT)", advertise);
-	if (advertise)
-		options_refuse_link_local("--advertise", advertise);
 	transfer->code.use = line->use == CODE_CONSUME ? CODE_PRODUCE : CODE_CONSUME;
 	key_entropy(common->network.byte, ID_SIZE);
 }
@@ -104,6 +98,8 @@ int transfer_read_operands(struct transfer *transfer, struct common *common, con
 	if (!transfer->shares && !has_code(line))
 		return line->first;
 	options_allow_only(line->command, common, TRANSFER_OPTIONS, transfer->shares ? "with --share" : "with a code");
+	if (common->behind > 0 && transfer->shares)
+		usage_error("--share does not apply with a command after '--'; use a pipe");
 	if (common->behind > 0 && line->first < line->argc - common->behind)
 		usage_error("a command after '--' does not apply with a code; use a pipe");
 	if (transfer->shares)
@@ -166,10 +162,16 @@ static void print_code(const struct common *common, const struct dial *own)
 
 void transfer_configure(struct transfer *transfer, struct runtime_options *options)
 {
+	const char *advertise = transfer->advertise;
+
+	if (advertise && (!code_accepts_addresses(bytes_of_text(advertise)) || !resolve_accepts(advertise)))
+		usage_error("--advertise '%s' is not an address (HOST:PORT)", advertise);
+	if (advertise)
+		options_refuse_link_local("--advertise", advertise);
 	transfer->peer = transfer->code.addresses;
 	options->peer = &transfer->peer;
 	options->peer_count = transfer->shares ? 0 : 1;
-	options->advertise = transfer->advertise;
+	options->advertise = advertise;
 	options->admits = PEERS_FIRST_ONLY;
 }
 

@@ -41,7 +41,7 @@ int transfer_read_operands(struct transfer *transfer, struct common *common, con
 
 /* ---- for the session ---- */
 
-void transfer_configure(struct transfer *transfer, struct runtime_options *options);
+void transfer_configure(struct transfer *transfer, struct runtime_options *options); /* exits if --advertise is invalid */
 void transfer_start(const struct common *common, struct runtime *runtime); /* with --share, prints the code */
 /* These two print an error and exit when the transfer can no longer succeed. */
 void transfer_on_fact(const struct common *common, struct runtime *runtime, const struct node_fact *fact);

@@ -42,7 +42,8 @@ static void addresses_of_every_size_give_a_word_that_needs_no_quotes(void **)
 		code_format(&code, &text);
 		assert_read(buffer_bytes(&text), &code);
 		for (size_t at = 0; at < text.size; at++)
-			assert_non_null(strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_", text.data[at]));
+			assert_non_null(
+				strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_", text.data[at]));
 		buffer_fini(&text);
 	}
 }

@@ -160,7 +160,7 @@ filter_by() {
 	local queue="o'jobs" bold='<b>bold</b>' script='<img src=x onerror=alert(1)>'
 	fail_jobs() { # QUEUE
 		mosaik pqueue push "$1" 1 "$bold" "$script"
-		mosaik pqueue work "$1" --attempts 1 -c 1 --persistent -j -- \
+		mosaik pqueue work "$1" --attempts 1 -c 1 --persistent-json -- \
 			jq --unbuffered -c '{id, ok: false, error: "<i>no disk</i>"}' 2>>worker.err
 	}
 	start h1
@@ -214,7 +214,7 @@ filter_by() {
 	filter_by since # a tooltip has that word
 	shows '#backlogs' '0 of 3 rows'
 	filter_by h1
-	shows '#backlogs' büro
+	shows '#backlogs' 'orders / b'
 
 	# The new problem has the same advice for another queue, and sorts first.
 	selected() { browser eval 'getSelection().toString()' && jq -r . <<<"$result"; }

@@ -162,6 +162,15 @@ lone_map() {
 	eventually mosaik status
 }
 
+@test "a total outage names every dead daemon" {
+	three
+	ready mosaik consume logs >/dev/null 2>consumer.err
+	eventually eval 'mosaik status -j | jq -e ".nodes | length == 4"'
+	for host in h1 h2 h3; do crash $host; done
+	eventually status_has '^no-server: .* the last daemons were h. .*, h. .*, h. '
+	[ "$(mosaik status -j | jq -r '.absent[].host' | sort | xargs)" = 'h1 h2 h3' ]
+}
+
 @test "collectors of a destroyed stream exit with status 69, and keep what they have copied" {
 	local collectors=() child
 	start h1

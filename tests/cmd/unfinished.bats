@@ -71,13 +71,14 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 }
 
 @test "failed shows the host, time, error and content, and a delayed record keeps its error" {
-	start h1
+	metrics=$(free_address)
+	start h1 --metrics "$metrics"
 	mosaik stream create orders -q
 	mosaik stream create-group orders once --attempts 1
 	mosaik stream create-group orders later --backoff 1h
 	printf 'a\tb\n' | mosaik produce --replicated orders
 	for group in once later; do
-		background mosaik consume --name worker7 --as $group --persistent -j orders -- \
+		background mosaik consume --name worker7 --as $group --persistent-json orders -- \
 			jq --unbuffered -c '{id, ok: false, error: "no disk"}' 2>>workers.err
 	done
 	cause() { mosaik stream failed orders "$@" -j | jq -e '.host == "worker7" and .last_error == "no disk" and now - .failed_at / 1000 < 600'; }
@@ -88,7 +89,7 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	cause later --delayed
 	[ "$(mosaik stream failed orders --content | cut -f 1,2,5)" = $'once\t0\ta\\tb' ]
 	mosaik status -j | jq -e '.backlogs[] | select(.group == "later") | .delayed == 1 and .ready == 0'
-	mosaik catalog metrics | grep '^mosaik_backlog_delayed_records{.*"later".* 1$'
+	curl -sS --noproxy '*' "$metrics/metrics" | grep '^mosaik_backlog_delayed_records{.*"later".* 1$'
 }
 
 @test "an edit deletes finished records only with --force, and the last group leaves the rest" {

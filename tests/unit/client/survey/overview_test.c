@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "core/base/memory.h"
 #include "tests/unit/mesh/discovery/fake.h"
 
 #define CONF "map conf bytes:bytes"
@@ -197,6 +198,32 @@ static void a_dead_host_is_one_problem_and_keeps_its_name(void **state)
 	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
 	assert_mentions(&network, "web2 (");
 	assert_mentions(&network, "map 'conf' and 1 more");
+	overview_fini(&network.overview);
+}
+
+static void a_failed_schedule_is_a_problem_and_delayed_jobs_are_counted(void **state)
+{
+	const struct id node = peer(0), queue = fake_id("pqueue jobs");
+	struct network network = healthy();
+	struct report_item item = {.kind = REPORT_GROUP, .group = network.host[0].report};
+
+	(void)state;
+	add_card(&network, 0);
+	item.group.id = queue;
+	item.group.has_job_history = true;
+	item.group.jobs_ready = 3;
+	item.group.jobs_running = item.group.jobs_retrying = item.group.schedules_failed = 1;
+	item.group.jobs_failed = 0;
+	item.group.jobs_delayed = 5;
+	overview_add_item(&network.overview, &node, &item);
+	overview_end_report(&network.overview, &node, true);
+	((struct overview_store *)id_table_get(&network.overview.stores, &queue))->listed = memory_copy_text("pqueue jobs u64:str:str");
+	overview_judge(&network.overview, NULL, 0);
+	assert_int_equal(network.overview.backlogs.count, 1);
+	assert_int_equal(backlogs_ready(&network.overview.backlogs.row[0]), 3);
+	assert_int_equal(network.overview.backlogs.row[0].delayed, 5);
+	assert_string_equal(network.overview.problem[network.overview.problems - 1].text,
+		"pqueue 'jobs' has 1 repeating job whose last run failed");
 	overview_fini(&network.overview);
 }
 
@@ -758,6 +785,7 @@ int main(void)
 		cmocka_unit_test(a_replica_of_the_previous_version_is_older_only_behind_an_open_gate),
 		cmocka_unit_test(a_healthy_network_has_figures_and_no_problem),
 		cmocka_unit_test(a_dead_host_is_one_problem_and_keeps_its_name),
+		cmocka_unit_test(a_failed_schedule_is_a_problem_and_delayed_jobs_are_counted),
 		cmocka_unit_test(a_silent_daemon_of_0_7_is_reported_with_the_upgrade_path),
 		cmocka_unit_test(a_store_without_a_leader_or_an_answer_is_unavailable),
 		cmocka_unit_test(an_isolated_replica_does_not_speak_for_the_store),

@@ -106,7 +106,6 @@ static void raise_level(struct replica *replica, unsigned level)
 uint64_t replica_needs(const struct replica *replica, struct bytes command)
 {
 	const struct state *state = &replica->state;
-
 	uint64_t needs = state->ops->needs != NULL ? state->ops->needs(state->self, command) : 0;
 
 	return logged_settings_is_edit(state, command) ? needs | SKILL_V0_8 : needs;

@@ -297,12 +297,12 @@ void participant_faults_set_io_error(const struct participant *participant, int 
 	char text[ENTRY_NAME_MAX + 1];
 
 	if (error == EMFILE || error == ENFILE)
-		snprintf(text, sizeof text, "%s '%.100s' cannot open its files: %s. Raise %s", participant->options.kind,
-			participant->options.name, strerror(error),
+		snprintf(text, sizeof text, "%.120s cannot open its files: %s. Raise %s",
+			GROUP_LABEL(participant->options.kind, participant->options.name), strerror(error),
 			error == EMFILE ? "ulimit -n, or LimitNOFILE= of the service" : "fs.file-max");
 	else if (error == EIO || error == EROFS || error == EUCLEAN || error == EFBIG)
-		snprintf(text, sizeof text, "%s '%.100s' cannot use its disk: %s. %s", participant->options.kind,
-			participant->options.name, strerror(error),
+		snprintf(text, sizeof text, "%.120s cannot use its disk: %s. %s",
+			GROUP_LABEL(participant->options.kind, participant->options.name), strerror(error),
 			error == EFBIG ? "Raise the limit on file sizes (ulimit -f)" : "Check the disk");
 	else
 		return;

@@ -106,7 +106,7 @@ static void log_voter(const struct participant_log *log, enum severity severity,
 
 	snprintf(event, sizeof event, "voter %s %s%s", voter->label, change, detail);
 	if (takes_line(log, severity, event))
-		(severity == SEVERITY_WARNING ? warn : notice)("%s '%s': %s", store->kind, store->name, event);
+		(severity == SEVERITY_WARNING ? warn : notice)("%s: %s", GROUP_LABEL(store->kind, store->name), event);
 }
 
 /* Writes "web1 (2f9c41d077)", or only the id. host: may be NULL or empty. */

@@ -164,8 +164,8 @@ static void report_fact(const struct consume_program *program, const struct cons
 			stream, group, ADVICE("mosaik stream create-group %s %s", stream, group));
 	else if (notice->kind == CONSUME_GROUP_GATED)
 		report("older-release", NULL,
-			"stream '%s' does not support these options of a consumer group yet: start and upgrade all its replicas, "
-			"and run 'mosaik node end-upgrade'",
+			"stream '%s' does not support these options of a consumer group yet: start and upgrade all its "
+			"replicas, and run 'mosaik node end-upgrade'",
 			stream);
 	else if (notice->kind == CONSUME_AMBIGUOUS)
 		report("ambiguous", NULL, "stream '%s' exists twice; 'mosaik status' shows how to remove one", stream);

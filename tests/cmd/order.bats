@@ -257,7 +257,7 @@ blocks_one_key() { # own|replicated
 	[[ $output == *"error[busy]"*"retry"* ]]
 	stream pause db
 	run -75 consume --ordered --idle 200ms -- true
-	[[ $output == *"error[busy]"*"pause"* ]]
+	[[ $output == *"error[busy]"*"resume"* ]]
 }
 
 @test "a member warns of a record without the key" {

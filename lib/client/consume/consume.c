@@ -8,6 +8,7 @@
 constexpr msec FIRST_IDLE_MIN = 500; /* that even a shorter --idle allows for finding the producers */
 constexpr msec STOP_WITHIN = 2000; /* after a signal, to deliver what was accepted */
 constexpr msec SETTLE_WITHIN = 5000; /* after the deadline, in which a file may still be synced */
+constexpr msec KILL_EVERY = 5; /* after the deadline, until the commands have ended */
 constexpr msec READER_POLL = 5; /* no event tells a writer that its pipe has become empty */
 
 void consume_enter(struct consume *consume, enum consume_phase phase)
@@ -225,7 +226,7 @@ bool consume_turn(struct consume *consume, msec now)
 	bool has_more = consume_pull(consume);
 
 	stop_if_refused(consume);
-	if (consume_holds_work(consume))
+	if (consume_has_work(consume))
 		consume_restart_idle(consume); /* --idle counts from the last acknowledgement */
 	if (consume_has_commands(consume))
 		has_more |= consume_run_commands(consume);
@@ -254,6 +255,8 @@ msec consume_deadline(const struct consume *consume, msec now)
 
 	if (has_parted(consume))
 		return consume->confirm_by;
+	if (consume->phase == CONSUME_STOPPING && now >= consume->deadline && !consume_runner_is_idle(consume))
+		return now + KILL_EVERY;
 	if (consume_has_commands(consume))
 		due = msec_min(due, consume_runner_deadline(consume, now));
 	if (consume->phase == CONSUME_DRAINING)

@@ -96,6 +96,7 @@ struct consume_source {
 	const char *name;
 	struct consumer *consumer;
 	bool has_producer; /* a producer has accepted a subscription */
+	bool has_ended; /* no record has followed its last end marker */
 	bool is_spool; /* a producer deletes the records that are acknowledged */
 	bool is_on_hold; /* its consumer group was paused at the last turn */
 	bool has_ignored; /* a producer beside a replicated stream was reported */
@@ -153,6 +154,8 @@ struct consume_timers {
 	msec idle_ends_at; /* the extension of a deadline that was seen late */
 	uint64_t idle_checked; /* `records` plus 1 when --idle last checked the leaders; 0: never */
 	msec probed_at; /* when the sources were asked to confirm that they have no record; 0: not yet */
+	msec answers_due; /* valid with probed_at */
+	msec subscribed_at; /* of the newest subscription; only a later probe counts */
 	msec lost_until; /* until then, a lost producer may only have lost its path */
 	msec unread_due; /* with --to: for the producers that were not read; MSEC_NEVER: none is awaited */
 	msec catalog_due; /* for the first catalog exchange before the exit; MSEC_NEVER: not set */

@@ -1,8 +1,8 @@
 /*
  * consume_driver.h - the effects of a consumer (consume.h), which the program or a simulator carries out.
  *
- * Each function gets consume_options.self, and borrows its arguments unless it says otherwise. None may call the machine, except
- * `intercept`. The effects are calls and not queued values, so that a batch reaches the output without a copy.
+ * Each function gets consume_options.self, and borrows its arguments unless it says otherwise. Only `intercept` and `exit` may
+ * change the machine. The effects are calls and not queued values, so that a batch reaches the output without a copy.
  */
 #ifndef CONSUME_CONSUME_DRIVER_H
 #define CONSUME_CONSUME_DRIVER_H

@@ -1,7 +1,6 @@
 /* consume_end.c - when a consumer has read enough: the ends of -e, --to, --idle, --for and -w. */
 #include "client/consume/consume_internal.h"
 
-constexpr msec ANSWER_WITHIN = 3000; /* for the sources to confirm that they have no record */
 constexpr msec CATALOG_WITHIN = 1000; /* see knows_all_producers */
 constexpr msec IDLE_RECHECK = 1000; /* for records to arrive after the check of the leaders */
 
@@ -148,12 +147,13 @@ static bool awaits_order(const struct consume_source *source)
 	return source->standing.progress == PROGRESS_PENDING && !idle_reason_has_work(member_lease_reason(source->consumer));
 }
 
-bool consume_holds_work(const struct consume *consume)
+/* After an end marker, a member subscribes again and again to notice a rewind. Each time, its group seems to be pending. */
+bool consume_has_work(const struct consume *consume)
 {
 	if (!consume_is_member(consume))
 		return false;
 	for (size_t i = 0; i < consume->options.stream_count; i++)
-		if (awaits_order(&consume->source[i]))
+		if (awaits_order(&consume->source[i]) && !consume->source[i].has_ended)
 			return true;
 	return consume->member.solo.state == SOLO_REQUESTING || !consume_runner_is_idle(consume) ||
 		!queue_is_empty(&consume->acks.marks);
@@ -164,8 +164,10 @@ bool consume_holds_work(const struct consume *consume)
 /* While the output or a command is busy, nothing more is pulled. Silence then says nothing about the producers. */
 static bool is_busy(const struct consume *consume)
 {
-	return consume->is_blocked || consume_has_input(consume) || consume_holds_work(consume) ||
-		consume_awaits_leader(consume);
+	for (size_t i = 0; i < consume->options.stream_count; i++)
+		if (awaits_order(&consume->source[i]))
+			return true;
+	return consume->is_blocked || consume_has_input(consume) || consume_has_work(consume) || consume_awaits_leader(consume);
 }
 
 void consume_restart_idle(struct consume *consume)
@@ -203,22 +205,30 @@ static bool needs_answers(const struct consume *consume, enum time_limit limit)
 	return limit == TIME_LIMIT_IDLE || consume->records == 0;
 }
 
-/* Probes the sources once, and returns whether an answer may still arrive. A source may have frozen a moment ago. */
+/* The start of a subscription passes for the answer to any probe up to that time, although its records may follow. */
+static bool needs_probe(const struct consume_timers *timers)
+{
+	return timers->probed_at <= timers->subscribed_at;
+}
+
+/* Probes the sources, and returns whether an answer may still arrive. A source may have frozen a moment ago. */
 static bool awaits_answers(struct consume *consume, enum time_limit limit)
 {
 	struct consume_timers *timers = &consume->timers;
-	bool is_first = timers->probed_at == 0, is_answered = true;
+	bool is_answered = true;
 
 	if (!needs_answers(consume, limit))
 		return false;
-	if (is_first)
+	if (timers->probed_at == 0)
+		timers->answers_due = consume->now + CONSUME_ANSWER_WITHIN;
+	if (needs_probe(timers) && timers->probed_at < consume->now) {
 		timers->probed_at = consume->now;
-	for (size_t i = 0; i < consume->options.stream_count; i++) {
-		if (is_first)
+		for (size_t i = 0; i < consume->options.stream_count; i++)
 			node_probe_producers(consume->options.node, consume->now, consume->source[i].consumer);
-		is_answered &= member_lease_is_answered(consume->source[i].consumer, timers->probed_at);
 	}
-	return !is_answered && consume->now < timers->probed_at + ANSWER_WITHIN;
+	for (size_t i = 0; i < consume->options.stream_count; i++)
+		is_answered &= member_lease_is_answered(consume->source[i].consumer, timers->probed_at);
+	return needs_probe(timers) || (!is_answered && consume->now < timers->answers_due);
 }
 
 static bool is_doubtful(const struct consume *consume, const struct channel_stats *channel)
@@ -327,7 +337,7 @@ msec consume_limits_deadline(const struct consume *consume, msec now)
 {
 	const struct consume_options *options = &consume->options;
 	const struct consume_timers *timers = &consume->timers;
-	msec answers_due = timers->probed_at != 0 ? timers->probed_at + ANSWER_WITHIN : 0;
+	msec answers_due = timers->probed_at == 0 ? 0 : needs_probe(timers) ? timers->subscribed_at + 1 : timers->answers_due;
 	msec due = msec_max(msec_after(consume->started_at, options->run_for), answers_due);
 
 	if (options->idle != MSEC_NEVER && !is_busy(consume))
@@ -335,5 +345,8 @@ msec consume_limits_deadline(const struct consume *consume, msec now)
 			msec_max(timers->last_record_at + options->idle, msec_max(answers_due, timers->idle_ends_at)));
 	due = msec_min(due, msec_min(if_future(timers->unread_due, now), if_future(timers->catalog_due, now)));
 	due = msec_min(due, if_future(awaits_lost_until(consume), now));
-	return msec_min(due, was_served(consume) ? if_future(wait_ends_at(consume), now) : wait_ends_at(consume));
+	/* While answers are awaited, a turn does not look at -w. */
+	if (was_served(consume) || timers->probed_at != 0)
+		return msec_min(due, if_future(wait_ends_at(consume), now));
+	return msec_min(due, wait_ends_at(consume));
 }

@@ -29,7 +29,10 @@ static void take_batch(struct consume *consume, const struct streams_fact *batch
 			consume_return(consume, batch->link,
 				(struct range){batch->sequence + count, batch->sequence + batch->count});
 	}
-	options->driver->prepare(options->self, consume_source_of(consume, batch), batch);
+	struct consume_source *source = consume_source_of(consume, batch);
+
+	options->driver->prepare(options->self, source, batch);
+	source->has_ended = false;
 	consume->timers.probed_at = 0;
 	consume->timers.last_record_at = consume->now;
 	consume->records += count;

@@ -5,6 +5,7 @@
 #include "client/consume/consume.h"
 
 constexpr msec CONSUME_RECONNECT_WITHIN = 10000; /* for which the exit waits for a producer whose path has failed */
+constexpr msec CONSUME_ANSWER_WITHIN = 3000; /* for the sources to confirm that they have no record */
 
 struct runner_record {
 	uint64_t number; /* see consume_runner.started */
@@ -81,7 +82,7 @@ void consume_leader_at_exit(const struct consume *consume);
 
 /* consume_end.c */
 void consume_restart_idle(struct consume *consume);
-bool consume_holds_work(const struct consume *consume); /* --idle does not count meanwhile */
+bool consume_has_work(const struct consume *consume); /* of a member or its ordered group; --idle starts again after it */
 void consume_watch_groups(struct consume *consume);
 void consume_check_limits(struct consume *consume, bool is_dry); /* is_dry: every fact was read */
 void consume_check_end(struct consume *consume); /* of -e and --to */

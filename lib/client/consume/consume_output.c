@@ -91,8 +91,8 @@ bool consume_flush(struct consume *consume)
 }
 
 /*
- * The reader of a byte stream may know its end, as tar does, and exit before the end marker arrives. If more records follow after
- * all, their write fails.
+ * The reader of a byte stream may know its end, as tar does, and exit before the end marker arrives. If more records
+ * follow after all, their write fails.
  */
 bool consume_may_lose_reader(const struct consume *consume)
 {

@@ -511,7 +511,7 @@ void consume_runner_signal(struct consume *consume, int number)
 	for (size_t i = 0; i < consume->options.parallel; i++)
 		if (runner_slot_load(&consume->runner.slot[i]) > 0)
 			consume_commands(consume)->signal(consume->options.self, i, number);
-	consume->wants_turn = true;
+	consume->wants_turn |= consume->now < consume->deadline; /* see consume_deadline for later turns */
 }
 
 bool consume_runner_is_idle(const struct consume *consume)

@@ -57,6 +57,7 @@ static void on_ended(struct consume *consume, const struct streams_fact *fact)
 {
 	readings_end(&consume->readings, fact->link);
 	consume->ends++;
+	consume_source_of(consume, fact)->has_ended = true;
 	consume_notify(consume, notice_of(consume, CONSUME_ENDED, fact));
 	if (fact->verified)
 		return;
@@ -93,6 +94,9 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 	id_table_remove(&consume->lost, &fact->peer);
 	if (consume->lost.count == 0)
 		consume->timers.lost_until = 0;
+	consume->timers.subscribed_at = consume->now;
+	if (!source->has_ended)
+		consume->timers.answers_due = consume->now + CONSUME_ANSWER_WITHIN;
 	source->is_spool |= fact->about.is_spool;
 	/* The producer has treated this subscription as a peek, so nothing was acknowledged or filtered out. */
 	if (fact->about.is_spool && consume->options.subscription.spares_spool)

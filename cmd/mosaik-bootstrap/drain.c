@@ -18,12 +18,6 @@
 #include "io/os/async_job.h"
 #include "io/os/directory.h"
 
-/* All times are in msec. */
-#define POLL_IDLE 1000
-#define POLL_BUSY 100
-#define SETTLE_WAIT HEALTH_DELAY_MAX /* for which a request waits for a leader, for answers, or for a store to open */
-#define STUCK_AFTER 5000             /* after which an unfinished drain is reported as a fault */
-
 struct drain {
 	const char *path;
 	const char *data;
@@ -31,18 +25,12 @@ struct drain {
 	const struct session *session;
 	struct node *node;
 	int directory; /* -1: not open */
-	enum drain_marker marker;
-	msec poll_at;
-	msec began_at;         /* of the request or drain; 0: there is none */
-	msec progress_at;
+	struct drain_control control;
 	bool is_stuck;
-	msec decide_by;        /* for a request; 0: there is none */
 	struct buffer reasons; /* as last published */
 	uint64_t reasons_version, reasons_written;
-	enum drain_marker next; /* the marker that the last poll has decided on */
-	struct async_job *write; /* stores both; there is no poll meanwhile. NULL: none */
+	struct async_job *write; /* of the reasons and the marker; there is no poll meanwhile. NULL: none */
 	bool has_warned;
-	bool was_missing;      /* at the last poll, the marker of an accepted drain was gone */
 };
 
 /* The directory may be created, or removed and created again, while the daemon runs. */
@@ -67,7 +55,7 @@ static bool open_directory(struct drain *drain)
 static void restore_marker(struct drain *drain)
 {
 	if (directory_make_all(drain->path) != 0 || !open_directory(drain) ||
-		drain_marker_move(drain->directory, MARKER_NONE, drain->marker) != 0) {
+		drain_marker_move(drain->directory, MARKER_NONE, drain->control.marker) != 0) {
 		node_set_trouble(drain->node, "drain marker", "the drain marker is missing: a restart would undo the drain");
 		return;
 	}
@@ -75,50 +63,40 @@ static void restore_marker(struct drain *drain)
 		drain->path);
 }
 
-static void read_marker(struct drain *drain)
+/* is_last: no further read follows, so a missing marker counts as lost. */
+static void read_marker(struct drain *drain, bool is_last)
 {
 	enum drain_marker found = MARKER_NONE;
-	bool was_missing = drain->was_missing;
 
 	if (open_directory(drain) && drain_marker_read(drain->directory, &found) != 0)
 		return; /* the last state stays in force */
-	/* Another daemon in the same directory removes the marker when it resumes. */
-	drain->was_missing = found == MARKER_NONE && drain_mode(drain) != DRAIN_OFF &&
-		(drain->directory < 0 || drain_marker_daemons(drain->directory) == 0);
-	if (!drain->was_missing) {
-		drain->marker = found;
+	bool has_neighbour = found != drain->control.marker && drain->directory >= 0 &&
+		drain_marker_daemons(drain->directory) > 0;
+	enum marker_finding finding = drain_control_on_read(&drain->control, found, has_neighbour);
+
+	if (finding == FINDING_IS_VALID)
 		node_set_trouble(drain->node, "drain marker", NULL);
-	} else if (was_missing) { /* not at once, because the directory may still be being removed */
+	else if (finding == FINDING_IS_LOST || is_last)
 		restore_marker(drain);
-	}
 }
 
 static bool note_move(struct drain *drain, enum drain_marker to, int error)
 {
 	if (error == 0)
-		drain->marker = to;
+		drain_control_on_moved(&drain->control, to);
 	else if (error != ENOENT && !drain->has_warned)
 		warn("cannot rename the drain marker in '%s': %s; retrying", drain->path, strerror(error));
 	drain->has_warned = error != 0;
 	return error == 0;
 }
 
-static bool move_marker_now(struct drain *drain, enum drain_marker to)
+/* The command removes the reasons of a refusal, so they are always written. */
+static void publish(struct drain *drain, const struct drain_verdict *verdict)
 {
-	return note_move(drain, to, drain_marker_move(drain->directory, drain->marker, to));
-}
-
-static void publish(struct drain *drain, const struct buffer *reasons)
-{
-	if (bytes_equal(buffer_bytes(reasons), buffer_bytes(&drain->reasons)) && drain->decide_by == 0)
+	if (bytes_equal(buffer_bytes(verdict->reasons), buffer_bytes(&drain->reasons)) && verdict->next != MARKER_REFUSED)
 		return;
-	buffer_assign(&drain->reasons, buffer_bytes(reasons));
+	buffer_assign(&drain->reasons, buffer_bytes(verdict->reasons));
 	drain->reasons_version++;
-}
-
-static bool is_request(enum drain_marker marker)
-{
-	return marker == MARKER_REQUEST || marker == MARKER_REQUEST_FORCED;
 }
 
 /* On a full disk, the log is the only place for the reasons. */
@@ -135,26 +113,8 @@ static void log_refusal(const struct buffer *reasons)
 /* The next request may arrive before the next poll, and must not be decided by what this one has learnt. */
 static void forget_request(struct drain *drain)
 {
-	drain->began_at = drain->decide_by = 0;
 	unserved_votes_free(drain->unserved);
 	drain->unserved = NULL;
-}
-
-static void decide(struct drain *drain, msec now, const struct drain_survey *survey)
-{
-	/* A refusal comes at once, before the other groups have had the time to answer, so it must not name them. */
-	const struct buffer *reasons = survey->refusing.size > 0 ? &survey->refusing : &survey->unsettled;
-
-	if (drain->decide_by == 0)
-		drain->decide_by = now + SETTLE_WAIT;
-	if (reasons->size == 0) {
-		drain->next = survey->is_forced ? MARKER_ACTIVE_FORCED : MARKER_ACTIVE;
-		drain->progress_at = now;
-	} else if (survey->refusing.size > 0 || now >= drain->decide_by) {
-		publish(drain, reasons);
-		log_refusal(reasons);
-		drain->next = MARKER_REFUSED;
-	}
 }
 
 /* Reports the first reason as a fault of the node. NULL clears it. */
@@ -173,40 +133,38 @@ static void set_stuck(struct drain *drain, const struct buffer *reasons)
 	drain->is_stuck = end != NULL;
 }
 
-static void advance(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks)
+static void survey_groups(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks,
+	struct drain_survey *survey)
 {
-	enum drain_mode mode = drain_mode(drain);
-	struct drain_survey survey = {.is_forced = mode == DRAIN_FORCED || drain->marker == MARKER_REQUEST_FORCED};
-
-	if (!is_request(drain->marker) && mode != DRAIN_ON && mode != DRAIN_FORCED) {
-		forget_request(drain);
-		set_stuck(drain, NULL);
-		return;
-	}
-	if (drain->began_at == 0)
-		drain->began_at = drain->progress_at = now;
 	if (!drain->unserved)
 		drain->unserved = unserved_votes_new(drain->node, &drain->session->identity.public_key, drain->data);
-	survey.began_at = drain->began_at;
-	lock_service_survey(locks, now, &survey);
-	stores_survey(stores, now, &survey);
-	unserved_votes_survey(drain->unserved, now, &survey);
+	lock_service_survey(locks, now, survey);
+	stores_survey(stores, now, survey);
+	unserved_votes_survey(drain->unserved, now, survey);
 	if (access_is_revoked(node_access(drain->node)))
-		drain_survey_set_revoked(&survey);
-	if (is_request(drain->marker)) {
-		decide(drain, now, &survey);
-	} else {
-		/* A write after the marker would repeat the drain at the next start; see drain_marker_is_outdated. */
-		if (survey.pending.size == 0 && drain->session->closing_stores > 0)
-			buffer_append(&survey.pending, bytes_of_text("a store is still writing to the disk\n"));
-		publish(drain, &survey.pending);
-		if (survey.verifying > 0)
-			drain->progress_at = now;
-		set_stuck(drain, now - drain->progress_at >= STUCK_AFTER ? &survey.pending : NULL);
-		if (survey.pending.size == 0)
-			drain->next = MARKER_DONE;
-	}
+		drain_survey_set_revoked(survey);
+}
+
+/* Returns the next marker. */
+static enum drain_marker poll_marker(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks)
+{
+	struct drain_survey survey;
+
+	read_marker(drain, false);
+	if (drain_control_begin_poll(&drain->control, now, &survey))
+		survey_groups(drain, now, stores, locks, &survey);
+	else
+		forget_request(drain);
+	const struct drain_verdict verdict = drain_control_end_poll(&drain->control, now, &survey,
+		drain->session->closing_stores > 0);
+
+	if (verdict.reasons)
+		publish(drain, &verdict);
+	if (verdict.reasons && verdict.next == MARKER_REFUSED)
+		log_refusal(verdict.reasons);
+	set_stuck(drain, verdict.is_stuck ? verdict.reasons : NULL);
 	drain_survey_fini(&survey);
+	return verdict.next;
 }
 
 /* ---- writes, in a thread, so that a hung disk does not stop the daemon ---- */
@@ -242,11 +200,11 @@ static void drop_write(void *self)
 
 static void on_moved(struct drain *drain)
 {
-	if (drain->marker == MARKER_REFUSED)
+	if (drain->control.marker == MARKER_REFUSED)
 		forget_request(drain);
-	else if (drain->marker == MARKER_NONE)
+	else if (drain->control.marker == MARKER_NONE)
 		notice("resumed: this node joins its stores and the lock group again");
-	else if (drain->marker == MARKER_DONE)
+	else if (drain->control.marker == MARKER_DONE)
 		notice("drained: this node serves no store and no lock until 'mosaik node resume'");
 	else
 		notice("draining: this node is leaving its stores and the lock group");
@@ -262,16 +220,16 @@ static void end_write(void *self)
 	drop_write(write);
 }
 
-static void start_write(struct drain *drain)
+static void start_write(struct drain *drain, enum drain_marker next)
 {
 	static const struct async_job_ops ops = {run_write, end_write, drop_write};
 
-	if (drain->next == drain->marker && drain->reasons_written == drain->reasons_version)
+	if (next == drain->control.marker && drain->reasons_written == drain->reasons_version)
 		return;
 	struct drain_write *write = memory_new(sizeof *write);
 
 	*write = (struct drain_write){drain, fcntl(drain->directory, F_DUPFD_CLOEXEC, 0), drain->reasons_written,
-		drain->reasons_version, .from = drain->marker, .to = drain->next};
+		drain->reasons_version, .from = drain->control.marker, .to = next};
 	buffer_assign(&write->reasons, buffer_bytes(&drain->reasons));
 	drain->reasons_written = drain->reasons_version;
 	drain->write = async_job_start(runtime_loop(drain->session->runtime), &ops, write);
@@ -291,24 +249,24 @@ struct drain *drain_open(const char *directory, const char *data, const struct s
 	drain->node = runtime_node(session->runtime);
 	/* The command finds the daemon through the directory. If this fails, the stores and the lock server report it. */
 	(void)directory_make_all(directory);
-	read_marker(drain);
-	/* The command that waited for this request has already reported a failure. */
-	if (is_request(drain->marker))
-		(void)move_marker_now(drain, MARKER_NONE);
-	if (drain->marker == MARKER_DONE && drain_marker_is_outdated(drain->directory) && move_marker_now(drain, MARKER_ACTIVE))
+	read_marker(drain, false);
+	const enum drain_marker found = drain->control.marker;
+	const enum drain_marker first = drain_control_first_move(&drain->control,
+		found == MARKER_DONE && drain_marker_is_outdated(drain->directory));
+
+	if (first != found && note_move(drain, first, drain_marker_move(drain->directory, found, first)) &&
+		first == MARKER_ACTIVE)
 		warn("the stores were used after the drain, so this node may have votes: draining again");
 	if (drain_mode(drain) != DRAIN_OFF)
 		warn("this node is %s: run 'mosaik node resume' to serve its stores and locks again",
-			drain->marker == MARKER_DONE ? "drained" : "being drained");
+			drain->control.marker == MARKER_DONE ? "drained" : "being drained");
 	return drain;
 }
 
 void drain_save(struct drain *drain)
 {
-	if (!drain)
-		return;
-	drain->was_missing = true;
-	read_marker(drain);
+	if (drain)
+		read_marker(drain, true);
 }
 
 void drain_close(struct drain *drain)
@@ -325,13 +283,7 @@ void drain_close(struct drain *drain)
 
 enum drain_mode drain_mode(const struct drain *drain)
 {
-	enum drain_marker marker = drain ? drain->marker : MARKER_NONE;
-
-	if (marker == MARKER_DONE)
-		return DRAIN_COMPLETE;
-	if (marker == MARKER_ACTIVE_FORCED)
-		return DRAIN_FORCED;
-	return marker == MARKER_ACTIVE ? DRAIN_ON : DRAIN_OFF;
+	return drain ? drain_control_mode(&drain->control) : DRAIN_OFF;
 }
 
 bool drain_on_fact(struct drain *drain, const struct node_fact *fact)
@@ -341,28 +293,13 @@ bool drain_on_fact(struct drain *drain, const struct node_fact *fact)
 
 void drain_turn(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks)
 {
-	enum drain_mode mode;
-
-	if (drain && now >= drain_deadline(drain)) {
-		read_marker(drain);
-		drain->next = drain->marker;
-		if (!is_request(drain->marker))
-			drain->decide_by = 0;
-		if (drain->marker == MARKER_RESUME) {
-			publish(drain, &(struct buffer){0});
-			drain->next = MARKER_NONE;
-		}
-		advance(drain, now, stores, locks);
-		start_write(drain);
-		mode = drain_mode(drain);
-		drain->poll_at = now +
-			(is_request(drain->marker) || mode == DRAIN_ON || mode == DRAIN_FORCED ? POLL_BUSY : POLL_IDLE);
-	}
+	if (drain && now >= drain_deadline(drain))
+		start_write(drain, poll_marker(drain, now, stores, locks));
 	lock_service_drain(locks, now, drain_mode(drain));
 	stores_drain(stores, drain_mode(drain));
 }
 
 msec drain_deadline(const struct drain *drain)
 {
-	return drain && !drain->write ? drain->poll_at : MSEC_NEVER;
+	return drain && !drain->write ? drain->control.poll_at : MSEC_NEVER;
 }

@@ -1,7 +1,7 @@
 /*
  * drain.h - the daemon's side of `mosaik node drain` and `resume`. It polls the marker file (program/host/drain_marker.h).
  *
- * A request is accepted only if the lock group and every store can be left, so a refused drain changes nothing.
+ * stores/hosting/drain_control.h has the decisions.
  */
 #ifndef BOOTSTRAP_DRAIN_H
 #define BOOTSTRAP_DRAIN_H

@@ -89,6 +89,11 @@ static bool is_awaited(void *self, uint64_t generation)
 	return group && pool_retirement_is_awaited(registry_of(group_state(group)), generation, &pool->agent.self.peer);
 }
 
+static bool expects_copies(void *self)
+{
+	return pool_agent_expects_copies(&((const struct pool_service *)self)->agent);
+}
+
 /* ---- faults ---- */
 
 static const char *const fault_texts[POOL_FAULTS] = {
@@ -336,6 +341,7 @@ struct pool_service *pool_service_open(const struct pool_options *options)
 	options->setup->on_opened = on_opened;
 	options->setup->find_prospect = find_prospect;
 	options->setup->is_awaited = is_awaited;
+	options->setup->expects_copies = expects_copies;
 	options->setup->self = pool;
 	read_disk(pool, &self);
 	return pool;

@@ -1,17 +1,14 @@
 /*
  * stores.h - the stores of which a bootstrap node runs a replica, for --serve or for the pool.
  *
- *      configured ---> opened ---> served ---> no longer configured: leaves its group, and keeps its data
- *        ^               | fails: a warning, and a retry with backoff
- *        +---------------+
- *
+ * stores/hosting/replica_life.h decides when each opens, leaves and closes.
  * All replicas use the node's key and one data directory. They remain members when the node stops: they still count for the
  * quorum, and they need no new copy of the data after a restart.
  */
 #ifndef BOOTSTRAP_STORES_H
 #define BOOTSTRAP_STORES_H
 
-#include "program/host/drain_survey.h"
+#include "stores/hosting/drain_survey.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
 #include "program/session/session.h"
 #include "stores/pool/pool_retirement.h"
@@ -31,6 +28,7 @@ struct stores_setup {
 	void (*on_opened)(void *self, uint64_t generation);
 	enum pool_prospect (*find_prospect)(void *self, uint64_t generation); /* of this host's replica in a drain */
 	bool (*is_awaited)(void *self, uint64_t generation); /* see pool_retirement_is_awaited */
+	bool (*expects_copies)(void *self); /* see pool_agent_expects_copies */
 	void *self;
 };
 

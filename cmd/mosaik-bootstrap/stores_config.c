@@ -3,23 +3,67 @@
  */
 #include "cmd/mosaik-bootstrap/stores_internal.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "cmd/mosaik-bootstrap/serve_line.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
 #include "io/os/needs.h"
+#include "program/host/configured_stores.h"
+#include "program/options/notice.h"
 
-static struct served_store *new_store(struct stores *stores, const struct store_line *line, enum store_source source)
+static struct served_store *new_store(struct stores *stores, const struct store_line *line, enum life_source source)
 {
 	struct served_store *store = memory_new(sizeof *store);
 
-	*store = (struct served_store){.host.line = *line, .stores = stores, .source = source, .is_configured = true};
+	*store = (struct served_store){.host.line = *line, .stores = stores};
+	replica_life_init(&store->life, &stores->replicas, source, store);
 	store_schedule_add(&stores->schedule, &store->scheduled);
 	return store;
 }
 
 /* ---- serve lines ---- */
+
+bool stores_lacks_expect(const struct served_store *store)
+{
+	return store->stores->setup->requires_expect &&
+		serve_line_lacks_expect(&store->host.line, store->stores->setup->expect);
+}
+
+void stores_warn_of_new_options(const struct served_store *store)
+{
+	warn("%s '%s' keeps its current options: the new ones apply after a restart, but a change of -T, --capacity, --lan, "
+	     "--sm-id, -k or --require-ticket needs a migration; see 'Change the options of a store' in mosaik-operations(7)%s",
+		store->host.line.kind, store->host.line.name,
+		store_settings_of_kind(store->host.line.kind) != 0 ? ", which shows how 'edit' changes a limit at once" : "");
+}
+
+/* The data directory may not exist before the first store has been opened. */
+void stores_list_configured(const struct stores *stores)
+{
+	struct id_set groups = {0};
+	struct id group;
+
+	STORES_EACH (store, stores)
+		if (store->life.is_configured && store->life.source == SOURCE_LINE &&
+			store_line_group(store->corrected.kind ? &store->corrected : &store->host.line, stores->session->common,
+				&group))
+			id_set_add(&groups, &group);
+	int error = configured_stores_write(stores->data, &stores->setup->list_fd, stores->setup->config, &groups);
+	if (error != 0 && error != ENOENT)
+		warn("cannot list the configured stores in '%s': %s; drop may not refuse them", stores->data, strerror(error));
+	id_set_fini(&groups);
+}
+
+static struct served_store *find_line(const struct stores *stores, const char *kind, const char *name)
+{
+	STORES_EACH (store, stores)
+		if (store->life.source == SOURCE_LINE && strcmp(store->host.line.kind, kind) == 0 &&
+			strcmp(store->host.line.name, name) == 0)
+			return store;
+	return NULL;
+}
 
 static const char *conflict_with(struct served_store *store, struct store_line *line)
 {
@@ -37,7 +81,7 @@ static const char *conflict_with(struct served_store *store, struct store_line *
 static void add(void *self, const struct store_line *line)
 {
 	struct stores *stores = self;
-	struct served_store **slot = &stores->first, *store;
+	struct served_store *store = find_line(stores, line->kind, line->name);
 	struct store_line taken = *line;
 	struct id group;
 
@@ -48,24 +92,20 @@ static void add(void *self, const struct store_line *line)
 			return;
 		}
 	}
-	for (; *slot; slot = &(*slot)->next) {
-		store = *slot;
-		if (store->source != SOURCE_LINE || strcmp(store->host.line.kind, line->kind) != 0 ||
-			strcmp(store->host.line.name, line->name) != 0)
-			continue;
-		if (store->is_configured)
-			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
-		store->differs = !store_line_equal(&store->host.line, line);
-		store->conflict = conflict_with(store, &taken);
-		store->is_configured = true;
-		store_line_fini(&store->corrected);
-		if (store->differs && !is_open(store))
-			store->corrected = taken;
-		else
-			store_line_fini(&taken);
+	if (!store) {
+		(void)new_store(stores, line, SOURCE_LINE);
 		return;
 	}
-	*slot = new_store(stores, line, SOURCE_LINE);
+	if (store->life.is_configured)
+		usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
+	store->differs = !store_line_equal(&store->host.line, line);
+	store->conflict = conflict_with(store, &taken);
+	replica_life_keep_line(&store->life, store->differs);
+	store_line_fini(&store->corrected);
+	if (store->life.has_correction)
+		store->corrected = taken;
+	else
+		store_line_fini(&taken);
 }
 
 /* With a key file, the name is not part of a store's id. */
@@ -73,12 +113,12 @@ static void refuse_shared_keys(const struct stores *stores)
 {
 	struct id_table seen = {0};
 
-	for (struct served_store *store = stores->first; store; store = store->next) {
+	STORES_EACH (store, stores) {
 		struct store_line *line = store->corrected.kind ? &store->corrected : &store->host.line;
 		const struct served_store *other;
 		struct id group;
 
-		if (!store->is_configured || !line->key_path || !store_line_group(line, stores->session->common, &group))
+		if (!store->life.is_configured || !line->key_path || !store_line_group(line, stores->session->common, &group))
 			continue;
 		other = id_table_get(&seen, &group);
 		if (other)
@@ -92,8 +132,8 @@ static void refuse_shared_keys(const struct stores *stores)
 
 void stores_configure(struct stores *stores, const struct texts *lines)
 {
-	for (struct served_store *store = stores->first; store; store = store->next)
-		store->is_configured = store->source != SOURCE_LINE;
+	STORES_EACH (store, stores)
+		replica_life_drop_line(&store->life);
 	id_set_fini(&stores->lines);
 	stores->lines = (struct id_set){0};
 	for (size_t i = 0; i < lines->count; i++)
@@ -132,27 +172,16 @@ void stores_warn_of_ignored_line(struct served_store *store)
 			store->host.line.name);
 }
 
-static struct served_store *find_line(const struct stores *stores, const char *kind, const char *name)
-{
-	struct served_store *store = stores->first;
-
-	while (store &&
-		(store->source != SOURCE_LINE || strcmp(store->host.line.kind, kind) != 0 ||
-			strcmp(store->host.line.name, name) != 0))
-		store = store->next;
-	return store;
-}
-
 struct served_store *stores_find_served(const struct stores *stores, const char *kind, const char *name)
 {
 	struct served_store *store = find_line(stores, kind, name);
 
-	return store && store->is_configured && store->host.line.preference != PREFER_OBSERVER ? store : NULL;
+	return store && store->life.is_configured && store->host.line.preference != PREFER_OBSERVER ? store : NULL;
 }
 
 bool stores_has_line(const struct stores *stores, const struct id *group)
 {
-	for (const struct served_store *store = stores->first; store; store = store->next)
+	STORES_EACH (store, stores)
 		if (is_open(store) && id_equal(&store->host.participant.id, group))
 			return true;
 	return id_set_has(&stores->lines, group);
@@ -168,17 +197,13 @@ static struct served_store *take_over(struct stores *stores, msec now, struct st
 	stores_set_adopted(stores, &wanted, true);
 	if (!store || !store_line_group(&store->host.line, stores->session->common, &present) || !id_equal(&present, &wanted))
 		return NULL;
-	store->source = SOURCE_PLACED;
-	store->is_configured = true;
-	store->removal = (struct group_removal){0};
+	replica_life_adopt(&store->life, now);
 	store->conflict = NULL;
 	store_line_fini(&store->corrected);
 	store->host.line.adoption = adopted->adoption;
 	store->host.line.preference = store->host.participant.options.preference = PREFER_NORMAL;
 	if (stores_group(store))
 		participant_adopt(&store->host.participant, now, adopted->adoption);
-	if (store->phase == STORE_CLOSED && store->retry_at > now)
-		store->retry_at = now;
 	store_line_fini(adopted);
 	return store;
 }
@@ -186,12 +211,10 @@ static struct served_store *take_over(struct stores *stores, msec now, struct st
 struct served_store *stores_add(struct stores *stores, msec now, const struct store_line *line)
 {
 	struct store_line taken = *line;
-	struct served_store *store = line->adoption != 0 ? take_over(stores, now, &taken) : NULL, **slot = &stores->first;
+	struct served_store *store = line->adoption != 0 ? take_over(stores, now, &taken) : NULL;
 
-	while (*slot)
-		slot = &(*slot)->next;
 	if (!store)
-		store = *slot = new_store(stores, line, line->family == FAMILY_REGISTRY ? SOURCE_REGISTRY : SOURCE_FOUNDING);
+		store = new_store(stores, line, line->family == FAMILY_REGISTRY ? SOURCE_REGISTRY : SOURCE_FOUNDING);
 	stores_wake(store);
 	stores_warn_of_ignored_line(store);
 	needs_stores(stores_count(stores));
@@ -200,11 +223,10 @@ struct served_store *stores_add(struct stores *stores, msec now, const struct st
 
 void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, bool is_moving)
 {
-	store->source = is_moving ? SOURCE_MOVING : SOURCE_PLACED;
+	replica_life_set_founded(&store->life, is_moving);
 	store->host.line.expect = store->host.participant.options.expect = replicas;
 	if (store_settings_has(&store->host.line.settings, SETTING_REPLICAS))
 		store->host.line.settings.replicas = replicas;
-	store->must_join = true;
 	struct group *group = stores_group(store);
 
 	if (!group)
@@ -216,48 +238,44 @@ void stores_set_founded(struct served_store *store, msec now, uint8_t replicas, 
 
 void stores_hand_over(struct served_store *store, msec now, uint8_t voters)
 {
-	store->handover = (struct group_handover){.voters = voters, .began_at = now};
+	replica_life_hand_over(&store->life, now, voters);
 	stores_wake(store);
 }
 
 bool stores_was_closed_without_vote(const struct served_store *store)
 {
-	return store->phase == STORE_TOO_LARGE && store->shortage.has_no_vote;
+	return replica_life_lacks_vote(&store->life);
 }
 
-/* A store that has failed stays so through its retries, until it is online again. */
 enum replica_fitness stores_fitness(const struct served_store *store)
 {
-	const struct group *group = store->phase == STORE_SERVED ? store->host.participant.group : NULL;
+	const struct group *group = stores_group(store);
 	enum member_condition condition = group ? group_own_condition(group) : CONDITION_OK;
 
-	if (store->phase == STORE_TOO_LARGE || condition == CONDITION_DISK_FULL)
+	if (condition == CONDITION_DISK_FULL)
 		return REPLICA_LACKS_ROOM;
-	if (condition_is_disk_fault(condition) || store->phase == STORE_TAKEN_OVER || store->backoff > 0 ||
-		(group && store->host.participant.quarantine.phase == QUARANTINE_WAITING))
+	if (condition_is_disk_fault(condition) || (group && store->host.participant.quarantine.phase == QUARANTINE_WAITING))
 		return REPLICA_FAILS;
-	return REPLICA_IS_FIT;
+	return replica_life_fitness(&store->life);
 }
 
 enum pool_departure stores_departure(const struct served_store *store)
 {
-	if (!store->handover.is_done)
-		return store->is_drained ? DEPARTURE_RELEASED : DEPARTURE_NONE;
-	return store->phase == STORE_CLOSED ? DEPARTURE_DONE : DEPARTURE_UNDER_WAY;
+	return replica_life_departure(&store->life);
 }
 
 size_t stores_count(const struct stores *stores)
 {
 	size_t count = 0;
 
-	for (const struct served_store *store = stores->first; store; store = store->next)
+	LIST_EACH (place, &stores->replicas.lives)
 		count++;
 	return count;
 }
 
 struct group *stores_group(const struct served_store *store)
 {
-	return store && store->phase == STORE_SERVED ? store->host.participant.group : NULL;
+	return store && store->life.phase == LIFE_SERVED ? store->host.participant.group : NULL;
 }
 
 const struct store_host *stores_host(const struct served_store *store)

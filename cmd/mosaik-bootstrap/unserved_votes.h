@@ -7,7 +7,7 @@
 #ifndef BOOTSTRAP_UNSERVED_VOTES_H
 #define BOOTSTRAP_UNSERVED_VOTES_H
 
-#include "program/host/drain_survey.h"
+#include "stores/hosting/drain_survey.h"
 #include "node/node.h"
 
 struct unserved_votes;

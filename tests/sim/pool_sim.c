@@ -241,6 +241,7 @@ void pool_sim_start(struct sim_pool_host *host)
 		if (host->disk.directory[n].placement.record.generation != 0)
 			pool_agent_add_copy(&host->agent, &host->disk.directory[n].placement);
 	host->is_up = true;
+	pool_daemon_start(host);
 	host->read_history = 0;
 	host->room = pool_sim_measure(host);
 	pool_sim_trace(host, "starts", POOL_SIM_STORES);
@@ -312,7 +313,9 @@ void pool_sim_advance(struct pool_sim *sim, msec span)
 		if (!host->is_up)
 			continue;
 		(void)catch_up(host, rng_below(&sim->rng, 4), &result);
+		pool_daemon_drain_turn(host);
 		pool_driver_turn(host);
+		pool_daemon_turn(host);
 		pool_check_agent(&host->agent);
 	}
 	buffer_fini(&result);

@@ -1,6 +1,6 @@
 /*
- * pool_sim.h - daemons of a pool, with the real agent, registry and plan. Raft is modelled: each copy of a store has a log, and
- * a leader commits while a majority of the voters in its log is open on its side of the network.
+ * pool_sim.h - daemons of a pool, with the real agent, registry, plan, drains and replica lives. Raft is modelled: each
+ * copy of a store has a log, and a leader commits while a majority of the voters in its log is open on its side.
  *
  * All logs of a run are paths in one tree of entries. It forks only after a rollback or `recover`. The oracle calls one
  * path of each store the trunk; a write on it must survive, and a write beside it needs an excuse.
@@ -9,12 +9,15 @@
 #define SIM_POOL_SIM_H
 
 #include "core/base/rng.h"
+#include "stores/hosting/drain_control.h"
+#include "stores/hosting/replica_life.h"
 #include "stores/pool/pool_agent.h"
 #include "stores/pool/pool_request.h"
 #include "stores/pool/pool_room.h"
 
 #define POOL_SIM_HOSTS 6
 #define POOL_SIM_STORES 96 /* generations in one run */
+#define POOL_SIM_REGISTRY POOL_SIM_STORES /* its index among the replicas of a host */
 #define POOL_SIM_TASKS 256 /* in flight at one host */
 #define POOL_SIM_LOG 4096
 #define POOL_SIM_REPAIR_AFTER 5000 /* msec */
@@ -72,17 +75,28 @@ struct sim_pool_disk {
 	struct id key;
 	struct sim_directory directory[POOL_SIM_STORES];
 	struct buffer memory;
+	enum drain_marker marker;
 };
 
+/* A replica that the daemon runs, or should run. */
+struct sim_hosted {
+	struct replica_life life; /* without a host: there is none */
+	bool is_founder;
+	msec opened_at; /* when the present attempt ends; 0: there is none */
+	/* The rest is the oracle's. */
+	msec pause, paused_until; /* the least backoff */
+	bool had_history; /* when it was drained, or its disk failed */
+	bool has_left; /* and nothing has cancelled that */
+};
+
+/* All zero while the replica is not open. */
 struct sim_replica {
 	bool is_open, may_bootstrap, must_finalize, is_observer;
-	bool is_oversized; /* it is closed for lack of room */
 	struct sim_pool_host *leader; /* NULL: none */
 	enum raft_sole_voter sole_voter;
 	struct store_settings added; /* of a leader: for its next entry */
 	struct heir heir; /* according to the agent */
-	uint8_t handover, floor;
-	enum pool_departure departure;
+	uint8_t floor;
 	unsigned dismissed; /* of a leader: a bit for each voter that it must remove */
 	enum sim_excuse excuse; /* of a leader: for its entries beside the trunk */
 	msec condemned_at; /* since when it has reached a daemon with its tombstone; 0: it does not */
@@ -98,7 +112,8 @@ struct sim_pool_task {
 
 struct sim_pool_host {
 	struct pool_sim *sim;
-	bool is_up, is_disk_full, is_drained;
+	bool is_up, is_disk_full;
+	msec troubled_until; /* its opens may fail or be slow */
 	size_t side; /* of a partition */
 	struct pool_size capacity;
 	struct pool_room room; /* as of its last turn */
@@ -107,7 +122,12 @@ struct sim_pool_host {
 	bool has_line[POOL_SIM_STORES];
 	struct pool_agent agent;
 	char destroyed[POOL_NOTE_SIZE]; /* its note */
-	struct sim_replica replica[POOL_SIM_STORES];
+	struct life_host replicas;
+	struct sim_hosted hosted[POOL_SIM_STORES + 1];
+	struct sim_replica replica[POOL_SIM_STORES + 1];
+	struct drain_control drain;
+	enum drain_marker next_marker;
+	msec marker_moved_at; /* when that is on disk; 0: no move is under way */
 	struct sim_pool_task task[POOL_SIM_TASKS];
 	size_t tasks;
 	struct state registry;
@@ -139,6 +159,7 @@ struct sim_store {
 	struct sim_entry *newest; /* on any path */
 	struct sim_entry *recovery; /* the latest one; NULL: there was none */
 	struct sim_notice pending, recorded; /* the latter has lasted long enough to be in that registry */
+	bool may_shrink; /* a replica has given up its vote without a handover */
 	bool has_forked; /* or its trunk has lost entries */
 	bool has_lost_heir; /* a disk was wiped or rolled back after the recovery */
 	bool may_be_deleted; /* a forced destroy was requested */
@@ -150,6 +171,7 @@ struct sim_store {
 
 struct sim_pool_tally {
 	uint64_t handovers, given_up, oversized, forks, set_aside, leftovers, recoveries;
+	uint64_t failed_replicas, slow_opens, removed_lines, drains, refused_drains, released;
 	uint64_t writes[EXCUSES]; /* set by pool_oracle_check_writes */
 	uint64_t redirected; /* commands that a history refused because of its heir */
 	uint64_t heir_leaders; /* changes of that field in a record */
@@ -206,6 +228,22 @@ void pool_driver_attach(struct sim_pool_host *host); /* to its new agent */
 void pool_driver_look(void *self, const struct pool_spec *spec, enum pool_purpose purpose, struct pool_view *out);
 void pool_driver_turn(struct sim_pool_host *host);
 
+/* ---- pool_sim_daemon.c: the life of each replica, and the drain ---- */
+
+void pool_daemon_start(struct sim_pool_host *host);
+void pool_daemon_drain_turn(struct sim_pool_host *host); /* before the turn of the agent */
+void pool_daemon_turn(struct sim_pool_host *host); /* after it */
+bool pool_daemon_is_busy(const struct sim_pool_host *host);
+bool pool_daemon_has_registry(const struct sim_pool_host *host); /* its replica of it is open */
+void pool_daemon_add(struct sim_pool_host *host, size_t n, enum life_source source); /* or adopts the one of a line */
+void pool_daemon_found(struct sim_pool_host *host, size_t n); /* opens a new line at once; nothing may hinder that */
+bool pool_daemon_discard(struct sim_pool_host *host, size_t n); /* see replica_life_discard */
+void pool_daemon_drop(struct sim_pool_host *host, size_t n); /* ends any replica at once, as a restart would */
+void pool_daemon_reload(struct sim_pool_host *host);
+/* These two end the replica, if it is open: for lack of room at that size, and with an I/O error. */
+void pool_daemon_outgrow(struct sim_pool_host *host, size_t n, struct pool_size size);
+void pool_daemon_halt(struct sim_pool_host *host, size_t n);
+
 /* ---- pool_sim_group.c: the model of Raft ---- */
 
 enum sim_write { WRITE_SMALL, WRITE_LARGE };
@@ -217,6 +255,8 @@ bool pool_group_leads(const struct sim_pool_host *host, size_t n);
 bool pool_group_is_split(const struct sim_pool_host *host, size_t n); /* it reaches a member with a conflicting log */
 bool pool_group_has_heir(const struct sim_pool_host *host, size_t n); /* like group_role_has_heir */
 struct sim_pool_host *pool_group_trunk_leader(struct pool_sim *sim, size_t n); /* NULL: none serves clients */
+enum drain_state pool_group_drain_state(const struct sim_pool_host *host, size_t n, bool is_forced);
+bool pool_group_hand_over(struct sim_pool_host *host, size_t n, uint8_t voters); /* returns whether it may leave */
 void pool_group_turn(struct pool_sim *sim, size_t n);
 void pool_group_write(struct sim_pool_host *client, size_t n, enum sim_write kind); /* it may be refused */
 /* Returns the index of the edit, or 0 if it was refused. */

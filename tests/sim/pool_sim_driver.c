@@ -43,7 +43,8 @@ static struct pool_candidate candidate_of(const struct sim_pool_host *host, cons
 
 	if (!pool_sim_reaches(host, other))
 		return candidate;
-	daemon.standing = pool_room_standing(&other->room, other->is_drained ? STANDING_DRAINED : daemon.standing);
+	daemon.standing = pool_room_standing(&other->room,
+		other->replicas.drain != DRAIN_OFF ? STANDING_DRAINED : daemon.standing);
 	candidate.zone[0] = (char)('a' + number % 3);
 	candidate.run = other->agent.self.run;
 	candidate.reports = &other->agent.reports;
@@ -67,8 +68,16 @@ void pool_driver_look(void *self, const struct pool_spec *spec, enum pool_purpos
 
 static void update_replica(void *self, void *replica, const struct pool_placement *placement)
 {
-	(void)self;
-	((struct sim_replica *)replica)->may_bootstrap = placement->is_founder;
+	struct sim_pool_host *host = self;
+	const struct pool_record *record = &placement->record;
+	size_t own = pool_record_find(record, &host->disk.key);
+
+	if (record->phase == POOL_FOUNDING)
+		return;
+	replica_life_set_founded(&host->hosted[index_of(host, replica)].life,
+		own < record->hosts &&
+			(record->host[own].state == POOL_HOST_JOINING || record->host[own].state == POOL_HOST_LEAVING));
+	((struct sim_replica *)replica)->may_bootstrap = false;
 }
 
 /* A replica that a serve line has opened stays as it is. */
@@ -80,10 +89,8 @@ static void *open_replica(void *self, const struct pool_placement *placement)
 	struct sim_replica *replica = &host->replica[n];
 
 	pool_sim_require(host->sim, directory->incarnation != 0, "a replica was opened without a directory");
-	pool_sim_trace(host, "opens", n);
-	replica->is_oversized |= directory->last && !pool_sim_has_room(host, n, directory->last->size);
-	replica->is_open = true;
-	replica->sole_voter = SOLE_VOTER_WAITS;
+	pool_daemon_add(host, n, SOURCE_FOUNDING);
+	host->hosted[n].is_founder = placement->is_founder;
 	update_replica(host, replica, placement);
 	return replica;
 }
@@ -93,17 +100,22 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	const struct sim_pool_host *host = self;
 	const struct sim_entry *last = directory_of(self, replica)->last;
 	const struct sim_replica *own = replica;
-	struct replica_status status = {.has_line = host->has_line[index_of(host, own)], .departure = own->departure};
+	const struct replica_life *life = &host->hosted[index_of(host, own)].life;
+	struct replica_status status = {.has_line = host->has_line[index_of(host, own)], .fitness = replica_life_fitness(life)};
 
-	status.has_no_vote = !pool_log_has_voter(last, directory_of(self, replica)->incarnation) &&
-		own->departure == DEPARTURE_NONE;
-	if (own->is_oversized || (!last && host->is_disk_full))
+	if (!own->is_open) {
+		status.has_no_vote = replica_life_lacks_vote(life);
+		status.departure = replica_life_departure(life);
+		return status;
+	}
+	status.has_no_vote = !pool_log_has_voter(last, directory_of(self, replica)->incarnation);
+	if (!last && host->is_disk_full)
 		status.fitness = REPLICA_LACKS_ROOM;
-	if (pool_group_is_member(host, index_of(host, own)) && (!last || last->writes == 0))
+	if (!last || last->writes == 0)
 		status.content = CONTENT_IS_VOID;
-	if (own->leader && pool_group_is_member(host, index_of(host, own)))
+	if (own->leader)
 		status.progress = last ? REPLICA_IS_COMPLETE : REPLICA_CATCHES_UP;
-	if (!last || !pool_group_is_member(host, index_of(host, own)))
+	if (!last)
 		return status;
 	status.has_history = true;
 	status.leads = own->leader == host;
@@ -145,12 +157,11 @@ static enum pool_membership find_member(void *self, void *replica, const struct 
 
 static void hand_over(void *self, void *replica, uint8_t voters)
 {
-	struct sim_replica *own = replica;
+	struct sim_pool_host *host = self;
+	struct sim_hosted *hosted = &host->hosted[index_of(host, replica)];
 
-	(void)self;
-	own->handover = voters;
-	own->is_observer = false;
-	own->departure = DEPARTURE_NONE;
+	hosted->has_left &= hosted->life.is_drained;
+	replica_life_hand_over(&hosted->life, host->sim->now, voters);
 }
 
 static void dismiss_voter(void *self, void *replica, const struct id *peer)
@@ -199,15 +210,12 @@ static bool close_replica(void *self, void *replica, struct pool_voters *voters)
 {
 	struct sim_pool_host *host = self;
 	struct sim_directory *directory = directory_of(host, replica);
+	size_t n = index_of(host, replica);
 
-	if (!directory->last && !((struct sim_replica *)replica)->leader &&
-		pool_sim_chance(host->sim, 20)) /* it is still being opened */
-		return false;
-	if (directory->last && pool_log_has_voter(directory->last, directory->incarnation))
+	if (host->replica[n].is_open && pool_log_has_voter(directory->last, directory->incarnation))
 		*voters = (struct pool_voters){directory->last->digest, (uint8_t)directory->last->voters};
-	directory->was_oversized = ((struct sim_replica *)replica)->is_oversized;
-	*(struct sim_replica *)replica = (struct sim_replica){0};
-	return true;
+	directory->was_oversized = host->hosted[n].life.phase == LIFE_TOO_LARGE;
+	return pool_daemon_discard(host, n);
 }
 
 /* ---- the disk and the registry ---- */
@@ -390,12 +398,22 @@ void pool_driver_attach(struct sim_pool_host *host)
 		announce_destroyed(host, tombstones_at(tombstones, i).generation, NULL);
 }
 
+/* The first host leads, unless a drain has taken its vote. */
+static bool leads_registry(const struct sim_pool_host *host)
+{
+	const struct sim_pool_host *first = host->sim->host;
+
+	while (first < host && first->is_up && first->replicas.drain != DRAIN_OFF && !pool_daemon_has_registry(first))
+		first++;
+	return first == host && pool_daemon_has_registry(host);
+}
+
 void pool_driver_turn(struct sim_pool_host *host)
 {
 	struct pool_sim *sim = host->sim;
 	const struct pool_room room = pool_sim_measure(host);
-	const struct agent_view view = {.registry = registry_of(&host->registry),
-		.leads = host == sim->host,
+	const struct agent_view view = {.registry = pool_daemon_has_registry(host) ? registry_of(&host->registry) : NULL,
+		.leads = leads_registry(host),
 		.repair_after = POOL_SIM_REPAIR_AFTER,
 		.wall = WALL_AHEAD + sim->now,
 		.lacks_room = pool_room_is_exhausted(&room)};

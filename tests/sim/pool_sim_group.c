@@ -36,7 +36,7 @@ static bool votes_in(const struct sim_pool_host *host, size_t n, const struct si
 
 bool pool_group_is_member(const struct sim_pool_host *host, size_t n)
 {
-	return host->replica[n].is_open && host->replica[n].departure == DEPARTURE_NONE && !host->replica[n].is_oversized;
+	return host->replica[n].is_open;
 }
 
 bool pool_group_leads(const struct sim_pool_host *host, size_t n)
@@ -112,22 +112,15 @@ static struct sim_entry next_entry(const struct sim_pool_host *leader, size_t n)
 	return entry;
 }
 
-static void close_oversized(struct sim_pool_host *host, size_t n)
-{
-	pool_sim_trace(host, "has no room for", n);
-	host->replica[n].is_oversized = true;
-	pool_agent_wake(&host->agent, host->sim->now);
-}
-
 /* A replica stores the entries before it finds that it cannot apply them. */
 static void catch_up(struct sim_pool_host *host, struct sim_entry *last)
 {
 	struct sim_directory *directory = &host->disk.directory[last->store];
+	bool has_grown = directory->last && !pool_size_fits(last->size, directory->last->size);
 
-	if (directory->last && !pool_size_fits(last->size, directory->last->size) &&
-		!pool_sim_has_room(host, last->store, last->size))
-		close_oversized(host, last->store);
 	directory->last = last;
+	if (has_grown && !pool_sim_has_room(host, last->store, last->size))
+		pool_daemon_outgrow(host, last->store, last->size);
 	directory->is_restored &= last != host->sim->store[last->store].head;
 }
 
@@ -365,21 +358,59 @@ static void choose_voters(struct sim_pool_host *leader, size_t n)
 		append_voters(leader, &next);
 }
 
-/* Like group_handover_turn. */
-static void advance_handover(struct sim_pool_host *host, const struct sim_pool_host *leader, size_t n)
+/* Returns NULL if the host's leader has ended, or is out of reach. */
+static const struct sim_pool_host *leader_of(const struct sim_pool_host *host, size_t n)
 {
-	struct sim_replica *replica = &host->replica[n];
-	const struct sim_entry *last = last_of(leader, n);
-	bool are_all_up = count_votes(leader, n, last) == last->voters;
+	const struct sim_pool_host *leader = host->replica[n].leader;
+
+	return leader && pool_group_leads(leader, n) && may_follow(host, leader, n) && has_majority(leader, n) ? leader : NULL;
+}
+
+static size_t count_successors(const struct sim_pool_host *host, const struct sim_pool_host *leader, size_t n)
+{
 	size_t others = 0;
 
 	POOL_SIM_EACH_FOLLOWER (other, leader, n)
 		others += other != host && is_eligible(other, n);
-	if (!last_of(host, n) ||
-		(replica->is_observer && !votes_in(host, n, last) && are_all_up && last->voters >= replica->handover))
-		replica->departure = DEPARTURE_DONE;
-	else
-		replica->is_observer = others >= replica->handover && (!replica->is_observer || are_all_up);
+	return others;
+}
+
+/* Like group_drain_state. */
+enum drain_state pool_group_drain_state(const struct sim_pool_host *host, size_t n, bool is_forced)
+{
+	const struct sim_pool_host *leader = leader_of(host, n);
+	const struct sim_entry *last = last_of(host, n);
+
+	if (!last)
+		return DRAIN_DONE;
+	if (pool_group_is_split(host, n))
+		return DRAIN_CONFLICT;
+	if (!leader)
+		return DRAIN_NO_LEADER;
+	size_t others = count_successors(host, leader, n);
+
+	if (others == 0)
+		return leader == host && last->voters == 1 && last->writes == 0 ? DRAIN_DONE : DRAIN_ONLY_COPY;
+	if (others < 3 && !is_forced)
+		return DRAIN_ONE_VOTER;
+	return votes_in(host, n, last) || last != last_of(leader, n) ? DRAIN_MOVING : DRAIN_DONE;
+}
+
+/* Like group_handover_turn. */
+bool pool_group_hand_over(struct sim_pool_host *host, size_t n, uint8_t voters)
+{
+	const struct sim_pool_host *leader = leader_of(host, n);
+	struct sim_replica *replica = &host->replica[n];
+	const struct sim_entry *last = last_of(host, n);
+
+	if (!last || !leader || last != last_of(leader, n))
+		return !last;
+	bool are_all_up = count_votes(leader, n, last) == last->voters;
+
+	if (replica->is_observer && !votes_in(host, n, last) && are_all_up && last->voters >= voters)
+		return true;
+	replica->is_observer = count_successors(host, leader, n) >= voters && (!replica->is_observer || are_all_up);
+	return false;
 }
 
 static void replicate(const struct sim_pool_host *leader, struct sim_pool_host *host, size_t n)
@@ -391,7 +422,7 @@ static void replicate(const struct sim_pool_host *leader, struct sim_pool_host *
 	enum sim_fetch fetch = last_of(host, n) ? FETCH_IS_DONE : pool_sim_fetch(host, n, last->size);
 
 	if (fetch == FETCH_LACKS_ROOM)
-		close_oversized(host, n);
+		pool_daemon_outgrow(host, n, last->size);
 	if (fetch != FETCH_IS_DONE)
 		return;
 	if (last_of(host, n) != last)
@@ -429,9 +460,6 @@ static void lead(struct sim_pool_host *leader, size_t n)
 	replica->added.named &= ~last_of(leader, n)->settings.named;
 	if (replica->added.named != 0)
 		append_settings(leader, n, &replica->added);
-	POOL_SIM_EACH_FOLLOWER (host, leader, n)
-		if (host->replica[n].handover > 0)
-			advance_handover(host, leader, n);
 	choose_voters(leader, n);
 	if (last_of(leader, n) == leader->sim->store[n].head && pool_group_is_split(leader, n) &&
 		pool_sim_chance(leader->sim, 3))

@@ -174,7 +174,7 @@ void pool_oracle_on_entry(struct sim_pool_host *leader, struct sim_entry *entry)
 	else if (is_write(entry))
 		pool_sim_require(sim, !entry->is_stray || entry->excuse != EXCUSE_NONE,
 			"an outdated sole voter has confirmed a write that a read of the registry would have prevented");
-	if (parent && id_equal(&parent->history, &entry->history) && entry->voters < parent->voters)
+	if (parent && id_equal(&parent->history, &entry->history) && entry->voters < parent->voters && !store->may_shrink)
 		pool_sim_require(sim, entry->voters >= replicas_of(sim, entry),
 			"a move has left a store with fewer voters than its replicas");
 }
@@ -197,7 +197,8 @@ static void watch_heir(struct sim_pool_host *host, size_t n)
 	const struct sim_registry *registry = &host->sim->registry[host->side];
 	struct sim_replica *replica = &host->replica[n];
 
-	if (store->has_lost_heir || store->recorded.registry == 0 || host->history != store->recorded.registry)
+	if (store->has_lost_heir || !pool_daemon_has_registry(host) || store->recorded.registry == 0 ||
+		host->history != store->recorded.registry)
 		replica->informed_at = 0;
 	else if (replica->informed_at == 0 && registry->history == host->history && host->applied == registry->count)
 		replica->informed_at = host->sim->now;
@@ -209,7 +210,7 @@ void pool_oracle_on_turn(struct pool_sim *sim, size_t n)
 
 	shorten_trunk(sim, store);
 	const struct sim_pool_host *leader = pool_group_trunk_leader(sim, n);
-	uint64_t registry = leader ? sim->registry[leader->side].history : 0;
+	uint64_t registry = leader && pool_daemon_has_registry(leader) ? sim->registry[leader->side].history : 0;
 
 	if (registry == 0 || registry != store->pending.registry || store->head->configuration != store->pending.configuration)
 		store->pending = (struct sim_notice){registry != 0 ? store->head->configuration : 0, registry, sim->now};
@@ -296,7 +297,7 @@ void pool_oracle_on_erase(struct sim_pool_host *host, size_t n, enum pool_erasur
 		pool_sim_require(sim, !is_needed(host, n), "the copy of a voter was deleted");
 		pool_sim_require(sim,
 			!last || last != store->head || host->disk.directory[n].was_oversized || is_refused(host, n) ||
-				last->voters >= replicas_of(sim, last),
+				store->may_shrink || last->voters >= replicas_of(sim, last),
 			"a copy was deleted although its store lacks a replica");
 		return;
 	}

@@ -22,6 +22,11 @@ static bool has_directory(const struct sim_pool_host *host, const struct pool_sp
 	return false;
 }
 
+static bool can_open_at_once(const struct sim_pool_host *host)
+{
+	return host->replicas.drain == DRAIN_OFF && host->replicas.opening == 0 && host->sim->now >= host->troubled_until;
+}
+
 bool pool_served_start(struct pool_sim *sim, const struct pool_spec *spec)
 {
 	struct sim_pool_host *chosen[POOL_SIM_HOSTS];
@@ -33,7 +38,7 @@ bool pool_served_start(struct pool_sim *sim, const struct pool_spec *spec)
 	for (size_t i = 0; i < POOL_SIM_HOSTS && count < spec->replicas; i++) {
 		struct sim_pool_host *host = &sim->host[(first + i) % POOL_SIM_HOSTS];
 
-		if (pool_sim_reaches(&sim->host[first], host) && !has_directory(host, spec))
+		if (pool_sim_reaches(&sim->host[first], host) && !has_directory(host, spec) && can_open_at_once(host))
 			chosen[count++] = host;
 	}
 	if (count < spec->replicas || n == POOL_SIM_STORES)
@@ -44,7 +49,7 @@ bool pool_served_start(struct pool_sim *sim, const struct pool_spec *spec)
 	for (size_t i = 0; i < count; i++) {
 		chosen[i]->has_line[n] = true;
 		chosen[i]->disk.directory[n].incarnation = ++sim->serial;
-		chosen[i]->replica[n] = (struct sim_replica){.is_open = true, .may_bootstrap = true};
+		pool_daemon_found(chosen[i], n);
 		pool_sim_trace(chosen[i], "serves", n);
 	}
 	pool_group_turn(sim, n);
@@ -60,7 +65,7 @@ void pool_served_retire(struct pool_sim *sim, size_t n)
 	sim->store[n].origin = ORIGIN_RETIRED;
 	POOL_SIM_EACH_HOST (host, sim) {
 		host->has_line[n] = false;
-		host->replica[n] = (struct sim_replica){0};
+		pool_daemon_drop(host, n);
 	}
 }
 
@@ -68,7 +73,7 @@ void pool_served_open(struct sim_pool_host *host)
 {
 	for (size_t n = 0; n < host->sim->stores; n++)
 		if (host->has_line[n] && !has_placement(&host->disk.directory[n]))
-			host->replica[n].is_open = true;
+			pool_daemon_add(host, n, SOURCE_LINE);
 }
 
 bool pool_served_may_remove_line(const struct sim_pool_host *host, size_t n)
@@ -80,12 +85,10 @@ void pool_served_remove_line(struct sim_pool_host *host, size_t n)
 {
 	if (!host->has_line[n])
 		return;
-	if (!has_placement(&host->disk.directory[n]))
-		host->replica[n] = (struct sim_replica){0};
 	host->has_line[n] = false;
 	pool_sim_trace(host, "loses its line", n);
 	if (host->is_up)
-		pool_agent_wake(&host->agent, host->sim->now);
+		pool_daemon_reload(host);
 }
 
 /* Returns POOL_SIM_STORES if the host has no such line. */

@@ -29,7 +29,8 @@ enum {
 	WITH_SERVE_LINES = 16,
 	WITH_SMALL_HOSTS = 32,
 	WITH_RECOVERIES = 64,
-	WITH_ALL = 127
+	WITH_FAILING_REPLICAS = 128,
+	WITH_ALL = 255
 };
 
 enum {
@@ -62,6 +63,12 @@ enum {
 	REDIRECTED,
 	UNRECORDED_WRITES,
 	LATE_WRITES,
+	FAILED_REPLICAS,
+	SLOW_OPENS,
+	REMOVED_LINES,
+	DRAINS,
+	REFUSED_DRAINS,
+	RELEASED,
 	COUNTERS
 };
 
@@ -93,7 +100,13 @@ static const char *const counter_name[COUNTERS] = {[CREATED] = "creations",
 	[ABANDONED_WRITES] = "writes that a recovery left behind",
 	[REDIRECTED] = "commands refused because of an heir",
 	[UNRECORDED_WRITES] = "writes of outdated sole voters with an outdated registry",
-	[LATE_WRITES] = "writes of destroyed stores that had no tombstone yet"};
+	[LATE_WRITES] = "writes of destroyed stores that had no tombstone yet",
+	[FAILED_REPLICAS] = "replicas that failed",
+	[SLOW_OPENS] = "slow opens",
+	[REMOVED_LINES] = "replicas that left with their serve line",
+	[DRAINS] = "completed drains",
+	[REFUSED_DRAINS] = "refused drains",
+	[RELEASED] = "placed copies that a forced drain released"};
 
 struct pool_run {
 	struct pool_sim *sim;
@@ -276,6 +289,35 @@ static void bring_back(struct pool_run *run, struct sim_pool_host *host)
 	pool_sim_start(host);
 }
 
+static void resume(struct sim_pool_host *host)
+{
+	enum drain_marker *marker = &host->disk.marker;
+
+	*marker = *marker == MARKER_NONE || *marker == MARKER_REFUSED ? MARKER_NONE : MARKER_RESUME;
+}
+
+/* Few requests are accepted amid faults, so some drains begin as if theirs had been accepted a moment ago. */
+static void drain_or_resume(const struct pool_run *run, struct sim_pool_host *host)
+{
+	static const enum drain_marker markers[] = {MARKER_REQUEST, MARKER_REQUEST_FORCED, MARKER_ACTIVE, MARKER_ACTIVE,
+		MARKER_ACTIVE_FORCED};
+
+	if (host->disk.marker != MARKER_NONE)
+		resume(host);
+	else if (draw(run, 3) == 0)
+		host->disk.marker = markers[draw(run, sizeof markers / sizeof markers[0])];
+}
+
+static void trouble_replicas(const struct pool_run *run, struct sim_pool_host *host)
+{
+	host->troubled_until = run->sim->now + (msec)draw(run, 4000);
+	for (size_t n = 0; n < run->sim->stores; n++)
+		if (draw(run, 2) == 0)
+			pool_daemon_halt(host, n);
+	if (host->is_up && draw(run, 2) == 0)
+		pool_daemon_reload(host);
+}
+
 /* Random faults rarely restore a snapshot from just before a move, so this drains the host in between. */
 static void begin_outdating(struct pool_run *run, struct sim_pool_host *host)
 {
@@ -283,7 +325,7 @@ static void begin_outdating(struct pool_run *run, struct sim_pool_host *host)
 
 	pool_sim_copy_disk(&run->snapshot[at], &host->disk);
 	pool_sim_trace(host, "is copied and drained", POOL_SIM_STORES);
-	host->is_drained = true;
+	host->disk.marker = MARKER_ACTIVE;
 	run->entries[at] = run->sim->registry[0].count;
 	run->restore_at[at] = run->sim->now + 2000 + (msec)draw(run, 8000);
 }
@@ -308,7 +350,7 @@ static void end_outdating(struct pool_run *run, struct sim_pool_host *host)
 	size_t at = (size_t)(host - run->sim->host);
 
 	run->restore_at[at] = 0;
-	host->is_drained = false;
+	resume(host);
 	restore_host(run, host);
 	destroy_if_empty(run, host);
 	if (run->faults & WITH_OLD_REGISTRIES && draw(run, 2) == 0) {
@@ -433,7 +475,9 @@ static void inject_fault(struct pool_run *run)
 	else if (strikes(run, 0, 5))
 		host->is_disk_full = draw(run, 5) == 0;
 	else if (strikes(run, 0, 14))
-		host->is_drained = draw(run, 4) == 0;
+		drain_or_resume(run, host);
+	else if (strikes(run, WITH_FAILING_REPLICAS, 8))
+		trouble_replicas(run, host);
 	else if (strikes(run, 0, 60) && run->sim->now >= run->down_until[at])
 		pool_sim_start(host);
 }
@@ -444,7 +488,7 @@ static bool is_busy(struct pool_sim *sim)
 {
 	POOL_SIM_EACH_HOST (host, sim)
 		if (host->is_up &&
-			(host->tasks > 0 || host->applied < sim->registry[0].count ||
+			(host->tasks > 0 || pool_daemon_is_busy(host) || host->applied < sim->registry[0].count ||
 				pool_agent_deadline(&host->agent) < sim->now + 1000))
 			return true;
 	return sim->now < sim->changed_at + 1000;
@@ -516,7 +560,7 @@ static void check_store(struct pool_sim *sim, size_t n)
 		const struct sim_directory *directory = &host->disk.directory[n];
 		const struct pool_copy *copy = number_table_get(&host->agent.copies, store->generation);
 
-		is_sound &= !copy || copy->phase == COPY_OPEN;
+		is_sound &= !copy || (copy->phase == COPY_OPEN && host->replica[n].is_open);
 		has_tombstone |= tombstones_have(&host->agent.memory.tombstones, store->generation);
 		copies += directory->placement.record.generation != 0;
 		complete += directory->last == store->head && pool_log_has_voter(store->head, directory->incarnation);
@@ -573,7 +617,9 @@ static void end_faults(struct pool_sim *sim)
 	pool_sim_trace(sim->host, "ends the faults", POOL_SIM_STORES);
 	pool_sim_heal(sim, 0);
 	POOL_SIM_EACH_HOST (host, sim) {
-		host->is_disk_full = host->is_drained = false;
+		host->is_disk_full = false;
+		host->troubled_until = 0;
+		resume(host);
 		pool_sim_start(host);
 	}
 	finish_adoptions(sim);
@@ -594,7 +640,37 @@ static void end_faults(struct pool_sim *sim)
 	for (size_t n = 0; n < sim->stores; n++)
 		check_store(sim, n);
 	POOL_SIM_EACH_HOST (host, sim)
-		pool_sim_require(sim, pool_agent_is_settled(&host->agent) && host->tasks == 0, "a daemon has not come to rest");
+		pool_sim_require(sim, pool_agent_is_settled(&host->agent) && host->tasks == 0 && pool_daemon_has_registry(host),
+			"a daemon has not come to rest");
+}
+
+/* In a sound pool, a drain ends even if its daemon restarts. */
+static void drain_host(const struct pool_run *run)
+{
+	struct pool_sim *sim = run->sim;
+	struct sim_pool_host *host = draw_host(run);
+	const enum drain_marker *marker = &host->disk.marker;
+	const msec restart_at = sim->now + 2000 + STEP * (msec)draw(run, 60), until = sim->now + 10 * CALM_FOR;
+
+	host->disk.marker = draw(run, 2) == 0 ? MARKER_REQUEST : MARKER_REQUEST_FORCED;
+	while (sim->now < until && *marker != MARKER_DONE && *marker != MARKER_REFUSED) {
+		if (sim->now == restart_at && host->replicas.drain != DRAIN_OFF) {
+			pool_sim_crash(host);
+			pool_sim_start(host);
+		}
+		pool_sim_advance(sim, STEP);
+	}
+	pool_sim_require(sim, *marker == MARKER_DONE, "a sound pool has not drained a host");
+	for (size_t n = 0; n < sim->stores; n++) {
+		const struct sim_directory *directory = &host->disk.directory[n];
+
+		pool_sim_require(sim,
+			directory->placement.record.generation == 0 || !directory->last || directory->last->writes == 0 ||
+				!pool_log_has_voter(sim->store[n].head, directory->incarnation),
+			"a drained host has a vote");
+	}
+	resume(host);
+	stay_calm(sim);
 }
 
 /* A third of the pool fails, and one of those hosts returns. */
@@ -639,6 +715,12 @@ static void count_tally(uint64_t *count, const struct sim_pool_tally *tally)
 	count[REDIRECTED] += tally->redirected;
 	count[UNRECORDED_WRITES] += tally->writes[EXCUSE_UNRECORDED];
 	count[LATE_WRITES] += tally->late_writes;
+	count[FAILED_REPLICAS] += tally->failed_replicas;
+	count[SLOW_OPENS] += tally->slow_opens;
+	count[REMOVED_LINES] += tally->removed_lines;
+	count[DRAINS] += tally->drains;
+	count[REFUSED_DRAINS] += tally->refused_drains;
+	count[RELEASED] += tally->released;
 }
 
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
@@ -661,6 +743,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	}
 	if (!sim->failure)
 		end_faults(sim);
+	if (!sim->failure && draw(run, 4) == 0)
+		drain_host(run);
 	if (!sim->failure)
 		lose_hosts(run);
 	count_tally(count, &sim->tally);

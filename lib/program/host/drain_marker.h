@@ -1,9 +1,5 @@
 /*
- * drain_marker.h - the marker file through which mosaik-node and a daemon agree on a drain.
- *
- *      drain.request ---> drain.active ---> drain.done ---> drain.resume ---> (none)
- *            |
- *            +----------> drain.refused ---> (none)
+ * drain_marker.h - the marker file through which mosaik-node and a daemon agree on a drain; see drain_control.h.
  *
  * The marker is empty, and its name is the state. Each step is one rename, so it is atomic, needs no free space, and works
  * whichever user created the file. All functions block. `directory` is a descriptor of the daemon's directory.
@@ -12,19 +8,7 @@
 #define CMD_MEMBER_DRAIN_MARKER_H
 
 #include "core/base/id.h"
-
-/* In the order in which a marker moves, so that a search cannot miss one that is being renamed. */
-enum drain_marker {
-	MARKER_NONE,
-	MARKER_REQUEST,
-	MARKER_REQUEST_FORCED,
-	MARKER_ACTIVE,
-	MARKER_ACTIVE_FORCED,
-	MARKER_DONE,
-	MARKER_REFUSED,
-	MARKER_RESUME,
-	MARKERS
-};
+#include "stores/hosting/drain_control.h"
 
 /* These return 0 or errno. A move fails with ENOENT or EEXIST if another process has moved the marker first. */
 int drain_marker_read(int directory, enum drain_marker *out);

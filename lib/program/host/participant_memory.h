@@ -7,19 +7,10 @@
 #include "program/host/load_guard.h"
 #include "consensus/state/disk_budget.h"
 #include "core/base/time.h"
+#include "stores/hosting/memory_shortage.h"
 
 struct participant;
 struct session;
-
-enum shortage_phase { SHORTAGE_NONE, SHORTAGE_NEW, SHORTAGE_LOAD, SHORTAGE_FETCH, SHORTAGE_GROWTH };
-
-/* Why a store is not served. In bytes; all zero: it has enough memory. */
-struct memory_shortage {
-	enum shortage_phase phase;
-	uint64_t needed; /* a lower bound */
-	uint64_t limit, room; /* of the process, and what that left for the store */
-	bool has_no_vote; /* that is certain */
-};
 
 /* The percentages that were last reported; 0: none. Only the largest store reports the budget of the process. */
 struct participant_memory {

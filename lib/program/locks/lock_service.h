@@ -7,7 +7,7 @@
 #ifndef CMD_LOCK_SERVICE_H
 #define CMD_LOCK_SERVICE_H
 
-#include "program/host/drain_survey.h"
+#include "stores/hosting/drain_survey.h"
 #include "program/session/session.h"
 #include "consensus/member/group_role.h"
 

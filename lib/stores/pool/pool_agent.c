@@ -273,6 +273,14 @@ bool pool_agent_has_opened(const struct pool_agent *agent)
 	return true;
 }
 
+bool pool_agent_expects_copies(const struct pool_agent *agent)
+{
+	TABLE_EACH (const struct pool_copy, copy, &agent->copies)
+		if (copy->phase == COPY_STORED || (copy->phase == COPY_CREATING && copy->disk.failures == 0))
+			return true;
+	return false;
+}
+
 bool pool_agent_is_new(const struct pool_agent *agent)
 {
 	return !id_equal(&agent->memory.settled, &agent->self.peer);

@@ -188,6 +188,7 @@ void pool_agent_report(struct pool_agent *agent, msec now, struct pool_size room
 uint64_t pool_agent_memory(const struct pool_agent *agent); /* bytes on the heap */
 /* Whether every copy that was on disk at the start has been opened, is being deleted, or needs the registry to open. */
 bool pool_agent_has_opened(const struct pool_agent *agent);
+bool pool_agent_expects_copies(const struct pool_agent *agent); /* a copy is on disk, or being written, but not open yet */
 bool pool_agent_is_new(const struct pool_agent *agent); /* it has never been settled under its key */
 /* Whether the daemon holds all stores of its host name. A new daemon must have read the registry for that. */
 bool pool_agent_is_settled(const struct pool_agent *agent);

@@ -1,8 +1,8 @@
 /*
  * drain_survey.h - collects what the groups of a daemon still need before it is drained (member/group_drain.h).
  */
-#ifndef CMD_MEMBER_DRAIN_SURVEY_H
-#define CMD_MEMBER_DRAIN_SURVEY_H
+#ifndef HOSTING_DRAIN_SURVEY_H
+#define HOSTING_DRAIN_SURVEY_H
 
 #include "consensus/member/group_drain.h"
 

@@ -1,10 +1,11 @@
 /*
  * drain_survey.c - see drain_survey.h.
  */
-#include "program/host/drain_survey.h"
-#include "mesh/discovery/group_name.h"
+#include "stores/hosting/drain_survey.h"
 
 #include <stdio.h>
+
+#include "mesh/discovery/group_name.h"
 
 #define LINE_SIZE 512
 

@@ -1,5 +1,5 @@
 /*
- * pool_archives.h - reports the archives of placed stores that have left this host.
+ * pool_archives.h - reports kept copies, and the archives of placed stores that have left this host.
  *
  * A replica reports its own archives. They outlast it when the store moves, and may have the only copy of some writes.
  */
@@ -15,7 +15,7 @@ struct pool_archives {
 	const char *data;
 	const struct pool_agent *agent;
 	size_t reported; /* faults */
-	msec list_at; /* MSEC_NEVER: the directory had no archive */
+	msec list_at; /* MSEC_NEVER: the directory had neither */
 };
 
 void pool_archives_on_disk(struct pool_archives *archives, msec now); /* a copy may have been deleted */

@@ -78,7 +78,7 @@ static void read_copy(const struct pool_disk *disk, const char *path, const stru
 		struct id expected = placement_group(&placement.record, disk->session->common);
 
 		if (id_equal(&expected, group))
-			pool_agent_add_copy(agent, &placement);
+			pool_agent_add_copy(agent, &placement, store_survey_written_at(path));
 		else
 			warn("'%s' holds %s '%s' of another network secret, which is not served. Restore that secret, or move "
 			     "the data with 'mosaik node rekey'",

@@ -78,6 +78,7 @@ static struct replica_status glance_at_replica(void *self, void *replica)
 	if (group) {
 		status.leads = group_role_is_current_leader(group);
 		status.rival = group_role_has_heir(group) ? RIVAL_IS_HEIR : RIVAL_NONE;
+		status.last = group_role_copy(group).last;
 		status.size = (struct pool_size){group_disk(group)->used, group_memory_state_size(group)};
 	}
 	return status;
@@ -103,7 +104,6 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	status.is_unused = status.leads && is_unused;
 	status.content = role.is_final || (is_unused && copy.is_applied) ? CONTENT_IS_VOID : CONTENT_MAY_BE_DATA;
 	status.history = role.lineage;
-	status.last = copy.last;
 	status.is_sole_voter = copy.is_sole_voter;
 	status.is_just_recovered = copy.is_just_recovered;
 	if (status.rival == RIVAL_NONE && copy.histories > 1)

@@ -142,6 +142,11 @@ is_not_served() { grep "map 'conf' is not served here, because it was recovered 
 	run ! mosaik map put conf k lost -W 1
 }
 
+reports_kept() {
+	local report
+	! report=$(mosaik status 2>&1) && grep "kept-.*Kept copies" <<<"$report"
+}
+
 # has_kept HOST KEY: the copy of conf that the host has set aside has this key.
 has_kept() {
 	eventually grep "renamed to '.*kept-" "$1.err"
@@ -185,6 +190,30 @@ has_kept() {
 	run ! compgen -G 'h1/kept-*'
 	start h2 --expect 3
 	has_kept h2 unseen
+}
+
+@test "a forced destroy keeps the writes that a rolled-back host has confirmed later, and status reports them" {
+	three
+	mosaik map create conf
+	mosaik map put conf k old
+	eventually mosaik status
+	stop h2
+	cp -a h2 snapshot
+	start h2 --expect 3
+	eventually mosaik status
+	stop h1
+	mosaik map destroy conf --force -w "$(scaled 60)"
+	eventually has_copies 1
+	for host in h2 h3; do stop "$host"; done
+	rm -r h2
+	mv snapshot h2
+	for host in h1 h2; do start "$host" --expect 3; done
+	mosaik map put conf later v -w "$(scaled 20)"
+	for host in h1 h2; do stop "$host"; done
+	for host in h3 h1 h2; do start "$host" --expect 3; done
+	for host in h1 h2; do eventually grep "renamed to '.*kept-" "$host.err"; done
+	eventually reports_kept
+	has_kept h2 later
 }
 
 @test "destroy without --force keeps the copy of an absent host only if that has data" {
@@ -264,6 +293,8 @@ has_kept() {
 	is_kept() { grep -x 'name gone' h1/kept-*/label; }
 	eventually is_kept
 	run ! grep 'cannot read' h1.err
+	eventually reports_kept
+	rm -r h1/kept-*
 	eventually mosaik status
 }
 

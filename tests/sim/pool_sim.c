@@ -189,6 +189,7 @@ static void note_proposal(struct sim_pool_host *host, const struct pool_request 
 		if (request->verb == POOL_SCALE && request->spec.replicas < store->least_replicas)
 			store->least_replicas = request->spec.replicas;
 		store->may_be_deleted |= request->verb == POOL_DESTROY_FORCED;
+		store->destroyed_at = request->verb == POOL_DESTROY_FORCED ? sim->now : store->destroyed_at;
 		store->may_be_checked |= request->verb == POOL_DESTROY;
 	}
 }
@@ -239,7 +240,8 @@ void pool_sim_start(struct sim_pool_host *host)
 	pool_driver_attach(host);
 	for (size_t n = 0; n < POOL_SIM_STORES; n++)
 		if (host->disk.directory[n].placement.record.generation != 0)
-			pool_agent_add_copy(&host->agent, &host->disk.directory[n].placement);
+			pool_agent_add_copy(&host->agent, &host->disk.directory[n].placement,
+				POOL_SIM_WALL_AHEAD + host->disk.directory[n].written_at);
 	host->is_up = true;
 	pool_daemon_start(host);
 	host->read_history = 0;

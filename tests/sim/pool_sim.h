@@ -19,6 +19,7 @@
 #define POOL_SIM_STORES 96 /* generations in one run */
 #define POOL_SIM_REGISTRY POOL_SIM_STORES /* its index among the replicas of a host */
 #define POOL_SIM_TASKS 256 /* in flight at one host */
+#define POOL_SIM_WALL_AHEAD 1700000000000 /* msec */
 #define POOL_SIM_LOG 4096
 #define POOL_SIM_REPAIR_AFTER 5000 /* msec */
 
@@ -67,6 +68,7 @@ struct sim_directory {
 	struct pool_placement placement; /* generation 0: a serve line has created the directory */
 	struct sim_entry *last; /* NULL: it has no history */
 	struct pool_size fetched; /* of its first snapshot, while it has no history */
+	msec written_at; /* when its log last changed */
 	bool was_oversized; /* when it was last closed */
 	bool is_restored; /* from a snapshot, and it has not caught up with the trunk since */
 };
@@ -163,6 +165,7 @@ struct sim_store {
 	bool has_forked; /* or its trunk has lost entries */
 	bool has_lost_heir; /* a disk was wiped or rolled back after the recovery */
 	bool may_be_deleted; /* a forced destroy was requested */
+	msec destroyed_at; /* the last request for a forced destroy, or the first success of any */
 	bool may_be_checked; /* another destroy was requested */
 	bool is_doomed; /* a host has deleted its copy for a destroy */
 	bool is_destroyed; /* a destroy has succeeded */
@@ -175,6 +178,7 @@ struct sim_pool_tally {
 	uint64_t writes[EXCUSES]; /* set by pool_oracle_check_writes */
 	uint64_t redirected; /* commands that a history refused because of its heir */
 	uint64_t heir_leaders; /* changes of that field in a record */
+	uint64_t continued; /* copies that were written after their destruction */
 	uint64_t late_writes; /* of destroyed stores that reached no tombstone */
 };
 

@@ -307,6 +307,19 @@ static void survey_host(struct sim_pool_host *host, struct drain_survey *survey)
 			drain_survey_add_unserved(survey, label.kind, label.name, UNSERVED_VOTER);
 }
 
+static bool can_leave(const struct sim_pool_host *host, size_t n, bool is_forced)
+{
+	const struct replica_life *life = &host->hosted[n].life;
+
+	if (!host->replica[n].is_open)
+		return true;
+	if (replica_life_is_placed(life))
+		return is_forced || find_prospect(life) <= PROSPECT_AWAITS_HOST;
+	const enum drain_state state = pool_group_drain_state(host, n, is_forced);
+
+	return state != DRAIN_ONLY_COPY && state != DRAIN_ONE_VOTER;
+}
+
 static void check_verdict(struct sim_pool_host *host, enum drain_marker next)
 {
 	bool is_accepted = next == MARKER_ACTIVE || next == MARKER_ACTIVE_FORCED;
@@ -314,9 +327,7 @@ static void check_verdict(struct sim_pool_host *host, enum drain_marker next)
 	for (size_t n = 0; n < host->sim->stores; n++) {
 		pool_sim_require(host->sim, next != MARKER_DONE || !host->replica[n].is_open,
 			"a drain has ended while a replica was open");
-		pool_sim_require(host->sim,
-			!is_accepted || !host->replica[n].is_open || host->hosted[n].life.source != SOURCE_LINE ||
-				pool_group_drain_state(host, n, true) != DRAIN_ONLY_COPY,
+		pool_sim_require(host->sim, !is_accepted || can_leave(host, n, next == MARKER_ACTIVE_FORCED),
 			"a drain was accepted although it cannot leave a store");
 	}
 	host->sim->tally.drains += next == MARKER_DONE;

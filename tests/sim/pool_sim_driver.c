@@ -2,7 +2,6 @@
 #include "core/base/minmax.h"
 #include "tests/sim/pool_sim.h"
 
-#define WALL_AHEAD 1700000000000
 #define TASK_TIME_MAX 200 /* msec */
 
 static size_t index_of(const struct sim_pool_host *host, const void *replica)
@@ -61,7 +60,7 @@ void pool_driver_look(void *self, const struct pool_spec *spec, enum pool_purpos
 		sim->candidate[i] = candidate_of(host, &sim->host[i], spec, purpose);
 	*out = (struct pool_view){sim->candidate, POOL_SIM_HOSTS, 3,
 		purpose == FOR_MOVE || !spec->kind[0] ? NAME_IS_FREE : find_name_use(host, spec), false,
-		pool_sim_next_generation(sim), WALL_AHEAD + sim->now};
+		pool_sim_next_generation(sim), POOL_SIM_WALL_AHEAD + sim->now};
 }
 
 /* ---- replicas ---- */
@@ -415,7 +414,7 @@ void pool_driver_turn(struct sim_pool_host *host)
 	const struct agent_view view = {.registry = pool_daemon_has_registry(host) ? registry_of(&host->registry) : NULL,
 		.leads = leads_registry(host),
 		.repair_after = POOL_SIM_REPAIR_AFTER,
-		.wall = WALL_AHEAD + sim->now,
+		.wall = POOL_SIM_WALL_AHEAD + sim->now,
 		.lacks_room = pool_room_is_exhausted(&room)};
 
 	for (size_t i = host->tasks; i-- > 0;) {

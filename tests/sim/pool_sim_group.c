@@ -112,13 +112,22 @@ static struct sim_entry next_entry(const struct sim_pool_host *leader, size_t n)
 	return entry;
 }
 
+static void set_last(struct sim_pool_host *host, struct sim_entry *last)
+{
+	struct sim_directory *directory = &host->disk.directory[last->store];
+
+	if (directory->last != last)
+		directory->written_at = host->sim->now;
+	directory->last = last;
+}
+
 /* A replica stores the entries before it finds that it cannot apply them. */
 static void catch_up(struct sim_pool_host *host, struct sim_entry *last)
 {
 	struct sim_directory *directory = &host->disk.directory[last->store];
 	bool has_grown = directory->last && !pool_size_fits(last->size, directory->last->size);
 
-	directory->last = last;
+	set_last(host, last);
 	if (has_grown && !pool_sim_has_room(host, last->store, last->size))
 		pool_daemon_outgrow(host, last->store, last->size);
 	directory->is_restored &= last != host->sim->store[last->store].head;
@@ -142,7 +151,7 @@ static void append(struct sim_pool_host *leader, const struct sim_entry *content
 	pool_oracle_on_entry(leader, entry);
 	POOL_SIM_EACH_FOLLOWER (host, leader, n) {
 		if (host == leader || !entry->parent)
-			host->disk.directory[n].last = entry;
+			set_last(host, entry);
 		else if (last_of(host, n))
 			catch_up(host, entry);
 	}
@@ -283,7 +292,7 @@ void pool_group_recover(struct sim_pool_host *host, size_t n)
 	entry.is_recovery = true;
 	entry.voters = 0;
 	add_voter(&entry, voter_of(host, n));
-	directory->last = add_entry(host->sim, &entry);
+	set_last(host, add_entry(host->sim, &entry));
 	directory->is_restored = false;
 	pool_sim_trace(host, "is recovered", n);
 	pool_oracle_on_recovery(host, directory->last);

@@ -7,6 +7,7 @@
 #define PLANNED_WITHIN 2000 /* the planner knows the size of a store */
 #define OBEYED_WITHIN 1000 /* every replica acts on an edit */
 #define CLOSED_WITHIN 2000 /* a daemon has closed a store that a daemon within reach has buried */
+#define NOTICED_WITHIN 5500 /* after a destruction, a daemon counts any write as a later one */
 #define YIELDED_WITHIN 1000 /* a history has stopped serving, once its daemon's registry names the heir */
 
 static bool is_write(const struct sim_entry *entry)
@@ -281,6 +282,16 @@ static bool keep(struct sim_store *store, struct sim_entry *last)
 	return true;
 }
 
+static bool has_later_write(const struct sim_pool_host *host, size_t n)
+{
+	const struct sim_store *store = &host->sim->store[n];
+	const struct sim_entry *entry = host->disk.directory[n].last;
+
+	while (entry && !is_write(entry))
+		entry = entry->parent;
+	return store->is_destroyed && entry && entry->time > store->destroyed_at + NOTICED_WITHIN;
+}
+
 void pool_oracle_on_erase(struct sim_pool_host *host, size_t n, enum pool_erasure erasure)
 {
 	struct pool_sim *sim = host->sim;
@@ -304,6 +315,9 @@ void pool_oracle_on_erase(struct sim_pool_host *host, size_t n, enum pool_erasur
 	pool_sim_require(sim, store->may_be_deleted || store->may_be_checked, "a copy was deleted without a destroy");
 	pool_sim_require(sim, erasure == ERASE_SET_ASIDE || store->may_be_deleted || !has_protected_write(last),
 		"a copy with data was deleted without a forced destroy");
+	pool_sim_require(sim, erasure == ERASE_SET_ASIDE || !has_later_write(host, n),
+		"a destroy has deleted a write that was confirmed after it");
+	sim->tally.continued += has_later_write(host, n);
 	store->is_doomed = true;
 	if (erasure == ERASE_SET_ASIDE)
 		sim->tally.set_aside += keep(store, last);

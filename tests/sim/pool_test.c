@@ -63,6 +63,7 @@ enum {
 	REDIRECTED,
 	UNRECORDED_WRITES,
 	LATE_WRITES,
+	CONTINUED,
 	FAILED_REPLICAS,
 	SLOW_OPENS,
 	REMOVED_LINES,
@@ -101,6 +102,7 @@ static const char *const counter_name[COUNTERS] = {[CREATED] = "creations",
 	[REDIRECTED] = "commands refused because of an heir",
 	[UNRECORDED_WRITES] = "writes of outdated sole voters with an outdated registry",
 	[LATE_WRITES] = "writes of destroyed stores that had no tombstone yet",
+	[CONTINUED] = "copies that were kept for writes after a destroy",
 	[FAILED_REPLICAS] = "replicas that failed",
 	[SLOW_OPENS] = "slow opens",
 	[REMOVED_LINES] = "replicas that left with their serve line",
@@ -214,6 +216,8 @@ static void run_client(struct pool_run *run, struct pool_progress *client)
 		size_t n = pool_sim_find(run->sim, request->generation);
 
 		pool_sim_trace(host, "has destroyed", n);
+		if (!run->sim->store[n].is_destroyed)
+			run->sim->store[n].destroyed_at = run->sim->now;
 		run->sim->store[n].is_destroyed = true;
 		run->count[DESTROYED]++;
 	} else if (verdict == POOL_DONE && request->verb == POOL_CREATE && client->change != PROGRESS_UNSENT) {
@@ -673,6 +677,61 @@ static void drain_host(const struct pool_run *run)
 	stay_calm(sim);
 }
 
+static void pass_time(struct pool_sim *sim, msec span)
+{
+	for (msec until = sim->now + span; sim->now < until;)
+		pool_sim_advance(sim, STEP);
+}
+
+/* Returns a live store with three voters, two of which are in `pair`; or sim->stores. */
+static size_t find_triple(struct pool_sim *sim, struct sim_pool_host *pair[2])
+{
+	for (size_t n = 0; n < sim->stores; n++) {
+		size_t count = 0;
+
+		if (!pool_group_trunk_leader(sim, n) || sim->store[n].head->voters != 3)
+			continue;
+		POOL_SIM_EACH_HOST (host, sim)
+			if (host->replica[n].is_open)
+				pair[count++ % 2] = host;
+		return n;
+	}
+	return sim->stores;
+}
+
+/* One host misses a forced destroy, and another is rolled back. Both write to the store, and mostly stop before they learn. */
+static void revive_store(struct pool_run *run)
+{
+	struct pool_sim *sim = run->sim;
+	struct sim_pool_host *pair[2] = {};
+	const size_t n = find_triple(sim, pair);
+
+	if (n == sim->stores)
+		return;
+	struct pool_progress client = {
+		.request = {.verb = POOL_DESTROY_FORCED, .spec = sim->store[n].spec, .generation = sim->store[n].generation}};
+
+	pool_sim_copy_disk(&run->snapshot[pair[1] - sim->host], &pair[1]->disk);
+	pool_sim_crash(pair[0]);
+	for (size_t step = 0; step < 40 && pool_sim_request(pair[1], &client) != POOL_DONE; step++)
+		pool_sim_advance(sim, STEP);
+	sim->store[n].is_destroyed = tombstones_have(&registry_of(&pair[1]->registry)->tombstones, sim->store[n].generation);
+	restore_host(run, pair[1]);
+	for (size_t i = 0; i < 2; i++) {
+		pair[i]->side = 1;
+		pool_sim_start(pair[i]);
+	}
+	pass_time(sim, 6000);
+	pool_group_write(pair[0], n, WRITE_SMALL);
+	for (size_t i = 0; i < 2; i++)
+		if (draw(run, 4) != 0)
+			pool_sim_crash(pair[i]);
+	pool_sim_heal(sim, 0);
+	for (size_t i = 0; i < 2; i++)
+		pool_sim_start(pair[i]);
+	stay_calm(sim);
+}
+
 /* A third of the pool fails, and one of those hosts returns. */
 static void lose_hosts(struct pool_run *run)
 {
@@ -715,6 +774,7 @@ static void count_tally(uint64_t *count, const struct sim_pool_tally *tally)
 	count[REDIRECTED] += tally->redirected;
 	count[UNRECORDED_WRITES] += tally->writes[EXCUSE_UNRECORDED];
 	count[LATE_WRITES] += tally->late_writes;
+	count[CONTINUED] += tally->continued;
 	count[FAILED_REPLICAS] += tally->failed_replicas;
 	count[SLOW_OPENS] += tally->slow_opens;
 	count[REMOVED_LINES] += tally->removed_lines;
@@ -745,6 +805,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		end_faults(sim);
 	if (!sim->failure && draw(run, 4) == 0)
 		drain_host(run);
+	if (!sim->failure && run->faults & WITH_OLD_DISKS && draw(run, 4) == 0)
+		revive_store(run);
 	if (!sim->failure)
 		lose_hosts(run);
 	count_tally(count, &sim->tally);

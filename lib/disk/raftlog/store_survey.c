@@ -7,11 +7,15 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "io/os/directory.h"
 #include "io/os/directory_move.h"
 #include "disk/raftlog/store_directory.h"
+#include "disk/raftlog/store_file_internal.h"
 #include "disk/raftlog/store_judge.h"
+#include "disk/raftlog/store_wal.h"
 
 #define DROPPED "dropped" /* prefix of a store that is being deleted */
 
@@ -53,6 +57,19 @@ bool store_survey_summary(const char *directory, const struct id *group, struct 
 	is_read = store_judge_summary(path, out);
 	store_directory_unlock(lock);
 	return is_read;
+}
+
+msec store_survey_written_at(const char *path)
+{
+	static const char *const names[] = {STORE_DATA, STORE_WAL_FILE};
+	char file[PATH_MAX];
+	struct stat status;
+	msec latest = 0;
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (directory_join(path, names[i], file) == 0 && stat(file, &status) == 0)
+			latest = msec_max(latest, (msec)status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000);
+	return latest;
 }
 
 bool store_survey_may_have_history(const char *directory, const struct id *group)
@@ -188,7 +205,7 @@ int store_survey_quarantine(const char *directory, const struct id *group, char 
 
 int store_survey_keep_aside(const char *directory, const struct id *group, char out[STORE_PATH_MAX])
 {
-	char stem[sizeof "kept-" + ID_TEXT_SIZE] = "kept-";
+	char stem[sizeof STORE_KEPT_PREFIX + ID_TEXT_SIZE] = STORE_KEPT_PREFIX;
 
 	id_format(group, stem + strlen(stem));
 	return set_aside(directory, group, stem, out);

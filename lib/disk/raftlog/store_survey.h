@@ -6,6 +6,7 @@
 #ifndef STORE_STORE_SURVEY_H
 #define STORE_STORE_SURVEY_H
 
+#include "core/base/time.h"
 #include "disk/raftlog/store.h"
 
 /* Both ids are zero if the store does not exist or is new. */
@@ -16,6 +17,9 @@ struct store_summary {
 
 /* Returns false if the store exists but cannot be read: it is in use, damaged or of a newer format, for example. */
 bool store_survey_summary(const char *directory, const struct id *group, struct store_summary *out);
+
+/* Returns the wall time at which the log in this directory of a store was last written, or 0 if it has none. */
+msec store_survey_written_at(const char *path);
 
 /* Returns false only if the store is absent, or can be read and has no history. */
 bool store_survey_may_have_history(const char *directory, const struct id *group);
@@ -41,6 +45,8 @@ size_t store_survey_unlabelled(const char *directory, struct id *example);
 
 /* Renames the store to "replaced-ID-N" in the same directory, and returns that path in `out`. Returns 0 or an errno value. */
 int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX]);
+
+#define STORE_KEPT_PREFIX "kept-"
 
 /* The same with the name "kept-ID-N", which has the whole id, and which no program deletes. */
 int store_survey_keep_aside(const char *directory, const struct id *group, char out[STORE_PATH_MAX]);

@@ -183,6 +183,7 @@ void pool_agent_turn(struct pool_agent *agent, msec now, const struct agent_view
 {
 	struct agent_pass pass = {.agent = agent, .view = view, .now = now};
 
+	agent->wall_ahead = view->wall - now;
 	if (!view->registry)
 		agent->access = REGISTRY_IDLE;
 	if (now < pool_agent_deadline(agent))

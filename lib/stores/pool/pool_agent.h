@@ -72,7 +72,7 @@ struct pool_driver_ops {
 	void *(*open)(void *self, const struct pool_placement *placement); /* returns the replica */
 	void (*update)(void *self, void *replica, const struct pool_placement *placement);
 	struct replica_status (*inspect)(void *self, void *replica);
-	struct replica_status (*glance)(void *self, void *replica); /* cheap; only leads, fitness, size and RIVAL_IS_HEIR */
+	struct replica_status (*glance)(void *self, void *replica); /* cheap; leads, fitness, size, last, RIVAL_IS_HEIR */
 	enum pool_membership (*membership)(void *self, void *replica, const struct id *peer);
 	/* Repeated in every turn. A replica begins with SOLE_VOTER_WAITS, also when it is opened again. */
 	void (*set_sole_voter)(void *self, void *replica, enum raft_sole_voter setting);
@@ -142,6 +142,7 @@ struct pool_agent {
 	msec started_at, read_at; /* read_at: the earliest time for the next read */
 	msec first_read_at; /* MSEC_NEVER: none has succeeded */
 	msec due, turned_at;
+	msec wall_ahead; /* of `now`, at the last turn */
 	size_t records; /* at the last turn */
 	size_t incoming; /* copies that are being moved here */
 	size_t refusals; /* those of them that it has given up */
@@ -157,7 +158,8 @@ struct pool_agent {
 void pool_agent_init(struct pool_agent *agent, msec now, const struct pool_self *self, struct pool_memory *memory);
 void pool_agent_attach(struct pool_agent *agent, const struct pool_driver_ops *ops, void *driver);
 void pool_agent_fini(struct pool_agent *agent); /* closes no replica */
-void pool_agent_add_copy(struct pool_agent *agent, const struct pool_placement *placement); /* before the first turn */
+/* Before the first turn. written_at: the wall time at which the files of its log were last written; 0: it has none. */
+void pool_agent_add_copy(struct pool_agent *agent, const struct pool_placement *placement, msec written_at);
 
 /* The registry, a daemon of the pool, or the history, leader, voters or settings of a replica, may have changed. */
 void pool_agent_wake(struct pool_agent *agent, msec now);

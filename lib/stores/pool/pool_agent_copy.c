@@ -20,10 +20,16 @@ struct pool_copy *pool_agent_new_copy(struct pool_agent *agent, const struct poo
 	return copy;
 }
 
-void pool_agent_add_copy(struct pool_agent *agent, const struct pool_placement *placement)
+void pool_agent_add_copy(struct pool_agent *agent, const struct pool_placement *placement, msec written_at)
 {
 	if (!number_table_get(&agent->copies, placement->record.generation))
-		(void)pool_agent_new_copy(agent, placement, COPY_STORED);
+		pool_agent_new_copy(agent, placement, COPY_STORED)->last_seen.written_at = written_at;
+}
+
+void pool_agent_watch_log(const struct pool_agent *agent, msec now, struct pool_copy *copy, const struct replica_status *status)
+{
+	if (status->last != 0)
+		pool_trust_watch_log(&copy->last_seen, now + agent->wall_ahead, status->last);
 }
 
 /* ---- the disk ---- */
@@ -66,8 +72,12 @@ void pool_agent_on_reopened(struct pool_agent *agent, msec now, uint64_t generat
 {
 	struct pool_copy *copy = number_table_get(&agent->copies, generation);
 
-	if (copy && copy->phase == COPY_OPEN)
+	if (copy && copy->phase == COPY_OPEN) {
+		const struct replica_status status = agent->ops->glance(agent->driver, copy->replica);
+
+		pool_agent_watch_log(agent, now, copy, &status);
 		copy->disk.is_due = true;
+	}
 	pool_agent_wake(agent, now);
 }
 
@@ -260,7 +270,8 @@ void pool_agent_delete_copy(struct pool_agent *agent, struct pool_copy *copy, co
 		return;
 	copy->placement.is_founder &= !input->status.has_history;
 	copy->phase = COPY_CLOSING;
-	copy->destruction = pool_trust_destruction(input->record,
-		pool_agent_find_tombstone(agent, record->generation).destruction, &copy->last_seen);
+	const struct tombstone tombstone = pool_agent_find_tombstone(agent, record->generation);
+
+	copy->destruction = pool_trust_destruction(input->record, &tombstone, &copy->last_seen);
 	agent->ops->announce_destroyed(agent->driver, record->generation, record);
 }

@@ -82,6 +82,9 @@ struct pool_copy *pool_agent_new_copy(struct pool_agent *agent, const struct poo
 bool pool_agent_start_task(struct agent_pass *pass, struct pool_disk_task *task, const struct pool_spec *spec);
 void pool_agent_note_suspect(struct agent_pass *pass, struct pool_copy *copy, enum pool_fault fault, msec patience);
 void pool_agent_note_unchecked(struct agent_pass *pass, const struct pool_copy *copy); /* it waits for the first read */
+/* Ignores the status of a replica that is not open. */
+void pool_agent_watch_log(const struct pool_agent *agent, msec now, struct pool_copy *copy,
+	const struct replica_status *status);
 void pool_agent_advance_copy(struct agent_pass *pass, struct pool_copy *copy);
 /* A store that has had a history is live, whatever the registry says. */
 void pool_agent_refresh_placement(struct pool_agent *agent, struct pool_copy *copy, const struct step_input *input);

@@ -262,7 +262,9 @@ static void act_on_copy(struct agent_pass *pass, enum pool_action action, struct
 	const struct pool_record *any = input->record ? input->record : input->stored;
 
 	if (copy && copy->phase == COPY_OPEN) {
-		copy->last_seen = (struct pool_last_seen){input->status.history, input->status.leads};
+		copy->last_seen.history = input->status.history;
+		copy->last_seen.leads = input->status.leads;
+		pool_agent_watch_log(agent, pass->now, copy, &input->status);
 		watch_maturity(pass, copy, input->maturity);
 	}
 	if (action == ACTION_GIVE_UP)

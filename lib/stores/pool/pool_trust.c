@@ -56,10 +56,29 @@ struct id pool_trust_own_history(const struct pool_record *record, const struct 
 	return own < record->hosts && record->host[own].state != POOL_HOST_JOINING ? record->history : (struct id){{0}};
 }
 
-enum pool_destruction pool_trust_destruction(const struct pool_record *record, enum pool_destruction of_tombstone,
+/* A daemon that was frozen appends old entries for a moment, so growth counts for the earlier time. */
+void pool_trust_watch_log(struct pool_last_seen *copy, msec wall, uint64_t last)
+{
+	if (copy->last == 0) {
+		copy->earlier = copy->later = wall;
+	} else if (wall - copy->later >= POOL_CLOSED_WITHIN || wall < copy->later) {
+		copy->earlier = copy->later;
+		copy->later = wall;
+	}
+	if (copy->last != 0 && last != copy->last)
+		copy->written_at = msec_max(copy->written_at, copy->earlier);
+	copy->last = last;
+}
+
+enum pool_destruction pool_trust_destruction(const struct pool_record *record, const struct tombstone *tombstone,
 	const struct pool_last_seen *copy)
 {
-	if (record && record->phase == POOL_DESTROYING) {
+	bool is_destroying = record && record->phase == POOL_DESTROYING;
+
+	/* The record does not show that the destruction is still under way, because our registry may be catching up. */
+	if (copy->written_at > (is_destroying ? record->changed_at : tombstone->time) + POOL_CLOSED_WITHIN)
+		return DESTRUCTION_OF_UNUSED;
+	if (is_destroying) {
 		bool is_other = !id_is_zero(&record->history) && !id_is_zero(&copy->history) &&
 			!id_equal(&record->history, &copy->history);
 
@@ -68,7 +87,7 @@ enum pool_destruction pool_trust_destruction(const struct pool_record *record, e
 	/* A host that has only missed the destruction finds no quorum, so it cannot lead. */
 	bool has_continued = record && (copy->leads || !id_is_zero(&record->heir));
 
-	return has_continued || lineage_id_is_recovered(&copy->history) ? DESTRUCTION_OF_UNUSED : of_tombstone;
+	return has_continued || lineage_id_is_recovered(&copy->history) ? DESTRUCTION_OF_UNUSED : tombstone->destruction;
 }
 
 bool pool_trust_must_keep(enum pool_destruction destruction, enum replica_content content)

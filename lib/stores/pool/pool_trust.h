@@ -10,6 +10,7 @@
 
 #include "consensus/lineage/heir.h"
 #include "stores/pool/pool_step.h"
+#include "stores/pool/tombstones.h"
 
 /* An index that a history has committed. All zero: none is known. */
 struct pool_commit {
@@ -33,17 +34,24 @@ bool pool_trust_may_finalize(const struct step_input *input); /* its leader can 
  */
 struct id pool_trust_own_history(const struct pool_record *record, const struct id *peer);
 
-/* What a copy was when it was last open. All zero: it has not been open in this run. */
+constexpr msec POOL_CLOSED_WITHIN = 1000; /* a copy is written for so long after its destruction has begun */
+
+/* What a copy was when it was last open. Times are of the wall clock. */
 struct pool_last_seen {
-	struct id history;
+	struct id history; /* zero: it has not been open in this run */
 	bool leads;
+	uint64_t last; /* the index of its last entry; 0: it has not been open in this run */
+	msec earlier, later; /* two times at which it was watched, at least POOL_CLOSED_WITHIN apart after the start */
+	msec written_at; /* its files were written then or later, also in an earlier run; 0: unknown */
 };
 
+void pool_trust_watch_log(struct pool_last_seen *copy, msec wall, uint64_t last); /* about every second while it is open */
+
 /*
- * --force covers only the history that its user could see. Returns the destruction that applies to a copy, which is not forced
- * if the copy may have confirmed writes apart from that history. record: of our registry, or NULL.
+ * --force covers only the data that its user could see. Returns the destruction that applies to a copy, which is not forced
+ * if the copy has another history, or was written after the destruction. record: of our registry, or NULL.
  */
-enum pool_destruction pool_trust_destruction(const struct pool_record *record, enum pool_destruction of_tombstone,
+enum pool_destruction pool_trust_destruction(const struct pool_record *record, const struct tombstone *tombstone,
 	const struct pool_last_seen *copy);
 /* Whether the copy of a destroyed store must be set aside instead of deleted. */
 bool pool_trust_must_keep(enum pool_destruction destruction, enum replica_content content);

@@ -231,7 +231,7 @@ static struct bench *bench_new(const struct pool_record *stored)
 	pool_agent_init(&bench->agent, 0, &(struct pool_self){{{1}}, "a", 1}, &(struct pool_memory){0});
 	pool_agent_attach(&bench->agent, &ops, bench);
 	if (stored)
-		pool_agent_add_copy(&bench->agent, &(struct pool_placement){.record = *stored});
+		pool_agent_add_copy(&bench->agent, &(struct pool_placement){.record = *stored}, 0);
 	return bench;
 }
 
@@ -307,7 +307,7 @@ static void a_sole_founder_opens_only_after_a_read(void **unused)
 
 	(void)unused;
 	placement.record.phase = POOL_FOUNDING;
-	pool_agent_add_copy(&bench->agent, &placement);
+	pool_agent_add_copy(&bench->agent, &placement, 0);
 	run(bench, 600000);
 	assert_true(bench->open == 0 && pool_agent_has_opened(&bench->agent));
 	assert_int_equal(bench->agent.fault[POOL_FAULT_UNCHECKED].count, 1);
@@ -412,20 +412,43 @@ static void only_a_forced_destroy_deletes_a_copy_with_data(void **unused)
 
 static void force_covers_only_the_history_that_was_destroyed(void **unused)
 {
-	const struct pool_last_seen follower = {{{1}}, false}, leader = {{{1}}, true}, other = {{{2}}, false};
-	const struct pool_last_seen recovered = {lineage_id_fork(&other.history, &(struct lineage_point){.position = 1}),
-		false};
+	const struct pool_last_seen follower = {.history = {{1}}}, leader = {.history = {{1}}, .leads = true},
+				    other = {.history = {{2}}};
+	const struct pool_last_seen recovered = {
+		.history = lineage_id_fork(&other.history, &(struct lineage_point){.position = 1})};
+	const struct tombstone forced = {.destruction = DESTRUCTION_FORCED}, unforced = {.destruction = DESTRUCTION_OF_UNUSED};
 	struct pool_record record = record_of(3);
 
 	(void)unused;
 	record.history = leader.history;
-	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_FORCED, &follower), DESTRUCTION_FORCED);
-	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_FORCED, &leader), DESTRUCTION_OF_UNUSED);
-	assert_int_equal(pool_trust_destruction(NULL, DESTRUCTION_FORCED, &leader), DESTRUCTION_FORCED);
-	assert_int_equal(pool_trust_destruction(NULL, DESTRUCTION_FORCED, &recovered), DESTRUCTION_OF_UNUSED);
+	assert_int_equal(pool_trust_destruction(&record, &forced, &follower), DESTRUCTION_FORCED);
+	assert_int_equal(pool_trust_destruction(&record, &forced, &leader), DESTRUCTION_OF_UNUSED);
+	assert_int_equal(pool_trust_destruction(NULL, &forced, &leader), DESTRUCTION_FORCED);
+	assert_int_equal(pool_trust_destruction(NULL, &forced, &recovered), DESTRUCTION_OF_UNUSED);
 	record.phase = POOL_DESTROYING;
-	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_OF_UNUSED, &leader), DESTRUCTION_FORCED);
-	assert_int_equal(pool_trust_destruction(&record, DESTRUCTION_FORCED, &other), DESTRUCTION_OF_UNUSED);
+	assert_int_equal(pool_trust_destruction(&record, &unforced, &leader), DESTRUCTION_FORCED);
+	assert_int_equal(pool_trust_destruction(&record, &forced, &other), DESTRUCTION_OF_UNUSED);
+}
+
+static void force_covers_no_later_write(void **unused)
+{
+	const struct tombstone forced = {.time = 50000};
+	struct pool_last_seen copy = {.written_at = forced.time + POOL_CLOSED_WITHIN + 1};
+	struct pool_record record = record_of(3);
+
+	(void)unused;
+	assert_int_equal(pool_trust_destruction(NULL, &forced, &copy), DESTRUCTION_OF_UNUSED);
+	record.phase = POOL_DESTROYING;
+	record.changed_at = forced.time;
+	assert_int_equal(pool_trust_destruction(&record, &forced, &copy), DESTRUCTION_OF_UNUSED);
+	copy.written_at--;
+	pool_trust_watch_log(&copy, 49000, 6);
+	pool_trust_watch_log(&copy, 60000, 7); /* the daemon was frozen, and appends old entries */
+	pool_trust_watch_log(&copy, 60100, 8);
+	pool_trust_watch_log(&copy, 70000, 8);
+	assert_int_equal(pool_trust_destruction(NULL, &forced, &copy), DESTRUCTION_FORCED);
+	pool_trust_watch_log(&copy, 71000, 9);
+	assert_int_equal(pool_trust_destruction(NULL, &forced, &copy), DESTRUCTION_OF_UNUSED);
 }
 
 static void a_note_closes_a_copy_and_deletes_nothing(void **unused)
@@ -696,6 +719,7 @@ int main(void)
 		cmocka_unit_test(a_tombstone_records_that_the_store_was_unused),
 		cmocka_unit_test(only_a_forced_destroy_deletes_a_copy_with_data),
 		cmocka_unit_test(force_covers_only_the_history_that_was_destroyed),
+		cmocka_unit_test(force_covers_no_later_write),
 		cmocka_unit_test(a_note_closes_a_copy_and_deletes_nothing),
 		cmocka_unit_test(after_missed_tombstones_only_adopt_registers_a_copy),
 		cmocka_unit_test(missed_tombstones_do_not_affect_a_listed_copy),

@@ -86,6 +86,8 @@ static inline msec settings_linger(const struct produce_settings *settings)
 
 static inline msec settings_max_stall(const struct produce_settings *settings)
 {
+	if (settings->common.transfer)
+		return MSEC_NEVER;   /* no other consumer waits for a stalled one */
 	return settings->max_stall != MAX_STALL_UNSET ? settings->max_stall : MAX_STALL_DEFAULT;
 }
 

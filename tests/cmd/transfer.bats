@@ -126,7 +126,7 @@ finish_transfer() {
 		ends_with "$sharer" 74
 		grep 'the transfer is incomplete' share.err
 	done
-	head -c 400000 /dev/zero >zeros
+	head -c 8M /dev/zero >zeros # more than a pipe holds
 	share fresh -- mosaik produce --share <zeros
 	(fresh -- mosaik consume "$code" | head -c 1 >/dev/null) || true
 	status_of "$sharer"
@@ -182,7 +182,7 @@ finish_transfer() {
 	done
 	run -64 mosaik produce --share stream
 	run -69 mosaik consume --share -w 10ms
-	mosaik consume "$code" | cmp - <(printf 'a\0b')
+	mosaik consume -e "$code" | cmp - <(printf 'a\0b')
 	ends_with "$sharer" 0
 	[ ! -e "$MOSAIK_RUNTIME_DIR" ] && [ ! -e "$XDG_STATE_HOME" ]
 }

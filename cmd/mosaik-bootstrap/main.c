@@ -468,7 +468,8 @@ static void keep_locks(struct bootstrap *bootstrap)
 	char path[STATE_PATH_SIZE];
 	const char *home;
 
-	if (settings->stdio || (settings->common.bind_text && !lock_service_has_port(&settings->common)))
+	if (settings->stdio ||
+		(settings->common.bind_text && !lock_service_has_port(&settings->common) && !settings->learned_peers))
 		return;
 	if (!lock_service_is_allowed(&bootstrap->session)) {
 		notice("this node runs no lock server, because its host certificate is revoked or lacks serve:locks/all");

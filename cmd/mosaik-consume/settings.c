@@ -301,8 +301,9 @@ static const char *const examples[] = {
 	"mosaik consume CODE >copy",
 	"# Read a replicated stream; the group billing resumes where it stopped:",
 	"mosaik stream create orders",
+	"seq 3 | mosaik produce -R orders",
 	"mosaik consume --from begin --to end orders",
-	"mosaik consume --as billing --idle 1s orders -- wc -c",
+	"mosaik consume --as billing -c 3 orders -- cat",
 	NULL,
 };
 
@@ -310,7 +311,7 @@ const struct command command = {
 	.name = "mosaik-consume",
 	.usage = "[options] STREAM... [-- COMMAND...]",
 	.examples = examples,
-	.frequent = "share as from to last where end count idle parallel arg peer framing json",
+	.frequent = "share as from to last where end count idle parallel peer framing json",
 	.options = rows,
 	.modes = modes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",

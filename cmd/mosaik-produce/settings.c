@@ -349,7 +349,7 @@ const struct produce_settings settings_defaults = {
 static const char *const examples[] = {
 	"# Append to a replicated stream, which the daemons store:",
 	"mosaik stream create orders",
-	"echo hello | mosaik produce --replicated orders",
+	"echo hello | mosaik produce -R orders",
 	"# Send to another host. This prints the command to run there:",
 	"tar -c -C /usr/share/common-licenses . | mosaik produce --share",
 	NULL,

@@ -122,7 +122,7 @@ static const struct option_modes modes[] = {
 
 static const char *const examples[] = {
 	"mosaik stream create orders",
-	"echo hello | mosaik produce --replicated orders",
+	"echo hello | mosaik produce -R orders",
 	"mosaik consume --last 10 orders",
 	"mosaik stream edit orders --keep 7d",
 	NULL,

@@ -51,7 +51,7 @@ static struct registry_call *new_call(const struct common *common, const struct 
 	call->wanted = (struct remote_wanted){.common = &call->common,
 		.kind = REGISTRY_KIND,
 		.name = REGISTRY_NAME,
-		.missing = "no daemon of the pool was found. Start one with 'mosaik bootstrap --pool'",
+		.missing = "no daemon of the pool was found",
 		.target = request->verb == POOL_LIST ? TARGET_LOCAL : TARGET_ANY,
 		.waiting = WAITS_FOR_FAILOVER,
 		.is_brief = true,

@@ -315,6 +315,9 @@ static int restore_into(const struct job *job, struct remote *remote, const stru
 	const char *kind = collection_kind_name(saved->shape.kind);
 	struct backup_restore restore;
 	struct keypair random;
+
+	if (backup_restore_has_records(saved) && !remote_has_capabilities(remote, SKILL_V0_9))
+		return remote_outcome(remote, ERROR_OLDER_MEMBER);
 	enum error raised = saved->shape.kind == COLLECTION_PQUEUE ? raise_tokens(common, remote, saved) : OK;
 
 	key_random(&random);

@@ -105,6 +105,8 @@ struct verb_options collection_verb_options(const struct collection_settings *se
 		.value = settings->value,
 		.ttl = settings->ttl,
 		.delay = settings->delay,
+		.at = settings->at,
+		.every = settings->every,
 		.push = settings->push,
 		.revision = settings->revision,
 		.highest = settings->highest,

@@ -4,11 +4,13 @@
 #include "cmd/mosaik-collections/collection_command.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "program/options/group_name.h"
 #include "program/options/setting_options.h"
 #include "program/lease/hook.h"
 #include "stores/collections/lease.h"
+#include "program/verbs/job_text.h"
 
 #define FRAMINGS "lines null json"   /* of every verb but `work` and `take -- CMD` */
 
@@ -22,6 +24,8 @@ static const struct route {
 	[VERB_DO_UPDATE] = {collection_update_run, false, true, false},
 	[VERB_DO_WORK] = {collection_work_run, true, true, true},
 	[VERB_DO_RETRY] = {collection_retry_run, false, false, false},
+	[VERB_DO_RESULT] = {collection_result_run, false, false, false},
+	[VERB_DO_FAILED] = {collection_held_run, false, false, true},
 	[VERB_DO_TXN] = {collection_txn_run, false, false, false},
 	[VERB_DO_TAIL] = {collection_tail_run, false, false, true},
 	[VERB_DO_SUBSET] = {collection_subset_run, false, false, false},
@@ -52,16 +56,19 @@ static const struct option_modes modes[] = {
 	{"evict", .not_with = "no-evict"},
 	{"if-revision revisions ttl", .not_with = "while STDIN"},
 	{"if-revision", .not_with = "prefix"},
-	{"delay", .not_with = "STDIN"},
+	{"delay at every", .not_with = "STDIN"},
+	{"at every", .not_with = "delay"},
+	{"done", .not_with = "taken running delayed failed"},
 	{"taken", .not_with = "running delayed failed"},
 	{"running", .not_with = "delayed failed"},
 	{"delayed", .not_with = "failed"},
-	{"desc", .not_with = "taken running delayed failed", .advice = "pipe this list into sort -rn"},
+	{"desc", .not_with = "taken running delayed failed done", .advice = "pipe this list into sort -rn"},
 	{"assume-dead", .not_with = "all now", .advice = "name the keys of the dead worker"},
 	{"retry", .not_with = "attempts", .advice = "both set the same limit"},
 	{"attempts job-timeout", .only_with = "CMD", .subcommands = "take"},
 	{"arg batch", .not_with = "persistent persistent-json"},
 	{"batch", .not_with = "arg", .advice = "a batch is passed on stdin"},
+	{"reply", .not_with = "batch", .advice = "each job needs its own output"},
 	{"batch-wait", .only_with = "batch"},
 	{"retry settle", .only_with = "CMD", .subcommands = "watch"},
 	{"columns", .not_with = "CMD", .subcommands = "watch", .advice = "the command receives the whole change"},
@@ -123,6 +130,34 @@ struct words {
 	int count;
 };
 
+static void settle_plan(const struct command *command, struct collection_settings *settings)
+{
+	settings->at = settings->at_text ? job_text_read_time(settings->at_text) : 0;
+	if (settings->at_text && settings->at == 0)
+		usage_error("--at: '%s' is not " JOB_TEXT_TIMES, settings->at_text);
+	if (options_was_typed(command, &settings->common, "every") &&
+		(settings->every < JOB_EVERY_MIN || settings->every > JOB_SPAN_MAX))
+		usage_error("--every needs a duration from 1s to 3650d");
+}
+
+/* For the verbs that know the state of a job. A terminal also gets the outcome, which would shift the columns of a script. */
+static void settle_job_columns(const struct verb *verb, struct collection_settings *settings)
+{
+	const char *wanted = settings->common.columns;
+	char problem[COLUMNS_PROBLEM_SIZE];
+
+	if (!wanted && settings->common.framing == FRAMING_LINES && isatty(STDOUT_FILENO)) {
+		if (settings->selection.failed)
+			wanted = "priority,key,value,host,try,status,failed_at,last_error";
+		else if (settings->selection.done)
+			wanted = "priority,key,value,try,finished_at,result";
+		else if (strcmp(verb->row.name, "get") == 0)
+			wanted = "priority,key,value,state,status,failed_at,last_error";
+	}
+	if (wanted && !job_text_columns_read(wanted, &settings->columns, problem))
+		usage_error("%s", problem);
+}
+
 /* Refuses values that the verb cannot use, before any request is sent. */
 static void check_options(enum collection_kind kind, const struct verb *verb, struct collection_settings *settings)
 {
@@ -138,6 +173,11 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 		usage_error("with -0, a NUL ends each field, so ls needs its columns: add '-o key' or '-o key,value', or use -j");
 	if (settings->expect > 9)
 		usage_error("--expect: a store can be bootstrapped with at most 9 replicas");
+	if (kind == COLLECTION_PQUEUE &&
+		(strcmp(verb->row.name, "get") == 0 || collection_count_selections(&settings->selection) > 0)) {
+		settle_job_columns(verb, settings);
+		return;
+	}
 	if (!wanted || verb->action == VERB_DO_STATUS || verb->action == VERB_DO_MEMBERS || verb->action == VERB_DO_INFO)
 		return;
 	if (!(watches ? change_columns_read : verb_columns_read)(kind, wanted, &settings->columns, problem))
@@ -191,6 +231,9 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		.operand = words->operand + 2, .count = words->count - 2};
 
 	settle_worker(command, row, settings);
+	settings->selection.failed |= row->action == VERB_DO_FAILED;
+	if (kind == COLLECTION_PQUEUE)
+		settle_plan(command, settings);
 	/* Otherwise -- only ends the options, so that an operand may begin with a dash. */
 	if ((route->takes_command || settings->holds || strcmp(verb, "take") == 0) && behind > 0) {
 		invocation.command = words->operand + words->count - behind;

@@ -49,7 +49,7 @@ static void dumper_init(struct dumper *dumper, enum collection_kind kind, const 
 {
 	*dumper = (struct dumper){.shape.kind = kind,
 		.pages = {.shape = &dumper->shape,
-			.last_list = PAGES_FAILED,
+			.last_list = PAGES_DONE,
 			.with_states = collection_has(kind, PART_KEY),
 			.entry = on_entry,
 			.self = dumper,
@@ -100,6 +100,8 @@ int collection_dump_run(const struct collection_invocation *invocation)
 
 	dumper_init(&dumper, invocation->kind, invocation->settings);
 	dumper.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &dumper.shape);
+	if (!remote_member_has(dumper.remote, SKILL_V0_9))
+		dumper.pages.last_list = PAGES_FAILED;
 	status = collection_check_prefix(invocation->settings, &dumper.shape);
 	while (status == EXIT_YES && dumper.status == EXIT_YES)
 		status = collection_read_page(dumper.remote, invocation->settings, &dumper.pages);

@@ -31,6 +31,8 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 
 	if (list->counts)
 		return;
+	const struct job_view job = job_view_of_page(&list->pages, part);
+
 	if (list->options.columns.count > 0) {
 		const struct verb_call call = {.shape = &list->shape, .options = &list->options};
 		const char *refusal = verb_why_unlisted(&call, index, part);
@@ -38,11 +40,11 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 		if (refusal)
 			list->refusal = refusal;
 		else
-			verb_show_entry(&call, index, part, output);
+			job_text_put_row(&job, list->options.form, &list->options.columns, output);
 		return;
 	}
 	if (list->options.form == VERB_JSON) {
-		job_text_put(&list->pages, part, output);
+		job_text_put_json(&job, output);
 		return;
 	}
 	for (unsigned i = 0; i < PARTS; i++)
@@ -60,14 +62,23 @@ static void skip_job(void *self, uint64_t index, const struct bytes part[PARTS])
 
 int collection_count_selections(const struct job_selection *selection)
 {
-	return selection->taken + selection->running + selection->delayed + selection->failed;
+	return selection->taken + selection->running + selection->delayed + selection->failed + selection->done;
 }
 
 static enum pqueue_selection selection_of(const struct job_selection *selection)
 {
-	if (selection->failed)
-		return PQUEUE_FAILED_JOBS;
+	if (selection->failed || selection->done)
+		return selection->done ? PQUEUE_DONE_JOBS : PQUEUE_FAILED_JOBS;
 	return selection->running ? PQUEUE_RUNNING_JOBS : selection->delayed ? PQUEUE_DELAYED_JOBS : PQUEUE_TAKEN_JOBS;
+}
+
+static enum pages_detail detail_of(const struct job_list *list, bool is_upgraded)
+{
+	if (list->counts)
+		return PAGES_ONLY_COUNT;
+	if (list->options.form != VERB_JSON && !job_text_has_details(&list->options.columns))
+		return PAGES_PLAIN;
+	return is_upgraded ? PAGES_WITH_RECORDS : PAGES_WITH_ERRORS;
 }
 
 int collection_held_run(const struct collection_invocation *invocation)
@@ -77,14 +88,17 @@ int collection_held_run(const struct collection_invocation *invocation)
 	struct job_list list = {.options = collection_verb_options(settings),
 		.counts = strcmp(invocation->verb, "len") == 0,
 		.pages = {.shape = &list.shape, .entry = show_job, .self = &list}};
-	enum pages_detail shown = settings->common.json ? PAGES_WITH_ERRORS : PAGES_PLAIN;
 	struct remote *remote;
 	int status = EXIT_YES;
 
 	if (invocation->count != 0)
 		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
-	pages_select_jobs(&list.pages, selection_of(selection), list.counts ? PAGES_ONLY_COUNT : shown);
+	bool is_upgraded = remote_has_capabilities(remote, SKILL_V0_9);
+
+	if (selection->done && !is_upgraded)
+		status = remote_outcome(remote, ERROR_OLDER_MEMBER);
+	pages_select_jobs(&list.pages, selection_of(selection), detail_of(&list, is_upgraded));
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
 	if (list.counts && status == EXIT_NO)

@@ -9,6 +9,7 @@
  * which lines are stored, which are not, and which may be.
  *
  * A key with a TTL is a batch of its own. Jobs with a state need another command, which is used from the first such job on.
+ * The same holds for jobs with a record (outcomes/job_record.h).
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,6 +30,7 @@
 #include "stores/collections/sequence.h"
 #include "stores/collections/set_wire.h"
 #include "stores/collections/vec_wire.h"
+#include "stores/outcomes/outcome_wire.h"
 
 #define BATCH_BYTES (128u * 1024)
 #define JOB_STATE_MAX 20   /* bytes that pqueue_job_put adds for the state */
@@ -52,6 +54,7 @@ struct loader {
 	struct collection_input *input;
 	struct buffer part[PARTS];   /* of the last entry */
 	struct buffer sequence;      /* of the batch that is being filled */
+	struct buffer records;       /* of its jobs, if carries_records */
 	uint64_t first_line, last_line, entries; /* of that batch */
 	struct buffer command;       /* scratch space for its encoding */
 	batch_encoder *encode;
@@ -66,6 +69,7 @@ struct loader {
 	bool has_keys;               /* each record is a key, unescaped, and nothing else */
 	bool removes;                /* the keys are to be removed */
 	bool has_pending;            /* the entry in `part` is not in a batch yet */
+	bool carries_records;
 	bool ended;                  /* nothing more is read */
 	int status;
 };
@@ -104,6 +108,16 @@ static void add_conditions(struct loader *loader)
 	buffer_fini(&push);
 }
 
+static void add_records(struct loader *loader)
+{
+	struct buffer push = loader->command;
+
+	loader->command = (struct buffer){0};
+	outcome_push(&loader->command, 0, buffer_bytes(&loader->records), buffer_bytes(&push));
+	buffer_clear(&loader->records);
+	buffer_fini(&push);
+}
+
 /* Ends the batch that is being filled. Returns the result of send_queued. */
 static bool send_batch(struct loader *loader)
 {
@@ -111,8 +125,10 @@ static bool send_batch(struct loader *loader)
 		if (loader->command.size == 0) /* a key with a TTL is already encoded */
 			loader->encode(&loader->command,
 				buffer_bytes(is_single(loader) ? &loader->part[PART_VALUE] : &loader->sequence));
-		if (loader->conditions != 0)
+		if (loader->conditions != 0 || loader->carries_records)
 			add_conditions(loader);
+		if (loader->carries_records)
+			add_records(loader);
 		write_pipeline_add(&loader->pipeline, loader->first_line, loader->last_line, loader->entries,
 			buffer_bytes(&loader->command));
 		loader->sent.records += loader->entries;
@@ -140,6 +156,8 @@ static size_t size_of_entry(const struct loader *loader)
 {
 	size_t size = carries_job_states(loader) ? JOB_STATE_MAX : 0;
 
+	if (loader->carries_records || job_record_is_set(&loader->state.record))
+		size += 2 * JOB_RECORD_OVERHEAD + loader->state.record.text.size; /* with the wrapper */
 	for (unsigned i = 0; i < PARTS; i++)
 		if (has_part(loader, (enum part)i))
 			size += sequence_size(buffer_bytes(&loader->part[i]));
@@ -191,6 +209,20 @@ static bool is_first_job_with_state(const struct loader *loader)
 		(job.attempts > 0 || job.delay > 0 || job.is_failed);
 }
 
+/* Returns false, and stops reading, if the queue cannot get the job's record. */
+static bool admit_record(struct loader *loader)
+{
+	if (!remote_has_capabilities(loader->remote, SKILL_V0_9)) {
+		stop_reading(loader, remote_outcome(loader->remote, ERROR_OLDER_MEMBER));
+	} else if (size_of_entry(loader) > GROUP_COMMAND_MAX) {
+		report("too-large", NULL, "line %" PRIu64 ": the job with its state exceeds the limit of %u bytes",
+			collection_input_line(loader->input), GROUP_COMMAND_MAX);
+		stop_reading(loader, EXIT_DATA);
+	}
+	loader->carries_records = !loader->ended;
+	return !loader->ended;
+}
+
 static void add_entry(struct loader *loader)
 {
 	struct bytes key = buffer_bytes(&loader->part[PART_KEY]), value = buffer_bytes(&loader->part[PART_VALUE]);
@@ -209,6 +241,8 @@ static void add_entry(struct loader *loader)
 			if (has_part(loader, (enum part)i) && !is_single(loader))
 				sequence_put(&loader->sequence, buffer_bytes(&loader->part[i]));
 	}
+	if (loader->carries_records)
+		outcome_add_record(&loader->records, &loader->state.record);
 	loader->last_line = collection_input_line(loader->input);
 	if (loader->entries++ == 0)
 		loader->first_line = loader->last_line;
@@ -217,17 +251,22 @@ static void add_entry(struct loader *loader)
 /* Puts the entry into the batch or, if that is full, into the next one. Returns false if there is no room for it now. */
 static bool batch_entry(struct loader *loader)
 {
-	bool fits = loader->sequence.size == 0 || loader->sequence.size + size_of_entry(loader) <= COLLECTION_ENTRY_MAX;
+	size_t size = loader->sequence.size + loader->records.size;
+	bool fits = size == 0 || size + size_of_entry(loader) <= COLLECTION_ENTRY_MAX;
+	bool has_record = job_record_is_set(&loader->state.record);
+	bool changes_form = is_first_job_with_state(loader) || (has_record && !loader->carries_records) ||
+		(loader->carries_records && size_of_entry(loader) > GROUP_COMMAND_MAX);
 
-	if ((!fits || has_ttl(loader) || is_first_job_with_state(loader)) && !send_batch(loader))
+	if ((!fits || has_ttl(loader) || changes_form) && !send_batch(loader))
 		return false;
 	loader->has_pending = false;
 	if (is_first_job_with_state(loader))
 		loader->encode = pqueue_push_jobs;
-	if (loader->ended)
+	loader->carries_records &= !changes_form;
+	if (loader->ended || (has_record && !admit_record(loader)))
 		return false;
 	add_entry(loader);
-	if (is_single(loader) || has_ttl(loader) || loader->sequence.size >= BATCH_BYTES ||
+	if (is_single(loader) || has_ttl(loader) || loader->sequence.size + loader->records.size >= BATCH_BYTES ||
 		(loader->shape.kind == COLLECTION_PQUEUE && loader->entries == PQUEUE_NAMED_MAX))
 		return send_batch(loader);
 	return true;
@@ -294,6 +333,10 @@ static enum error check_result(struct loader *loader, const struct client_fact *
 		report("set-before", NULL, "%s '%s' is already set", collection_kind_name(loader->shape.kind),
 			loader->invocation->store);
 		stop_reading(loader, EXIT_NO);
+		return ERROR_BAD_TEXT;
+	}
+	if (result.outcome == OUTCOME_RANGE && pushes) {
+		stop_reading(loader, job_report_keeps_none(loader->remote, "it cannot store those of the input"));
 		return ERROR_BAD_TEXT;
 	}
 	/* FULL: the queue had room for no entry of this batch. Later entries may have higher priorities. */
@@ -459,6 +502,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 	for (unsigned i = 0; i < PARTS; i++)
 		buffer_fini(&loader.part[i]);
 	buffer_fini(&loader.sequence);
+	buffer_fini(&loader.records);
 	buffer_fini(&loader.command);
 	return status;
 }

@@ -25,7 +25,7 @@ struct worker_settings {
 
 /* The jobs of a pqueue that a verb applies to. */
 struct job_selection {
-	bool taken, running, delayed, failed;   /* ls, len */
+	bool taken, running, delayed, failed, done;   /* ls, len */
 	bool all, now, assumes_dead;            /* retry */
 };
 
@@ -80,6 +80,8 @@ struct collection_settings {
 	struct job_selection selection;
 	uint64_t parallel;             /* work: -P; 0: not given */
 	msec delay;                    /* push; 0: not given */
+	const char *at_text;           /* push, add; NULL: not given */
+	msec at, every;                /* see struct job_record; 0: not given */
 	struct push_conditions push;
 	struct worker_settings worker;
 	msec job_timeout;              /* work, take; 0: not given */

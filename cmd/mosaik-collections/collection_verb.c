@@ -64,6 +64,14 @@ static void end_value(const struct verb_call *call, struct buffer *output)
 		output->size--;
 }
 
+/* The version is the only output of a push, even with -j. */
+static void put_version(const struct verb_call *call, uint64_t version, struct buffer *output)
+{
+	if (verb_is_push(call->verb) && call->verb->shown == SHOWN_NOTHING)
+		buffer_clear(output);
+	collection_put_version(version, output);
+}
+
 /* Handles the answer to a request. Returns the exit status. */
 static int show_answer(const struct collection_settings *settings, struct verb_call *call, struct bytes answer,
 	uint64_t version, struct buffer *output)
@@ -73,7 +81,7 @@ static int show_answer(const struct collection_settings *settings, struct verb_c
 	if (status != EXIT_YES && status != EXIT_NO)
 		report(verb_problem_word(call), NULL, "%s", call->problem);
 	else if (settings->print_version && status == EXIT_YES && !verb_is_midway(call))
-		collection_put_version(version, output);
+		put_version(call, version, output);
 	else if (!settings->print_version && output->size > 0)
 		end_value(call, output);
 	return status;
@@ -209,11 +217,13 @@ static struct remote *find_store(const struct collection_invocation *invocation,
 	struct collection_shape *shape)
 {
 	struct prediction prediction = {.invocation = invocation, .call = call};
+	bool is_predictable = !call->verb->writes && !call->options->input && !verb_can_batch(call) &&
+		!verb_wants_upgrade(call);
 	struct remote *remote = collection_find(invocation,
 		(struct remote_wanted){.permission = call->verb->writes ? ACCESS_WRITE : ACCESS_READ,
 			.is_brief = true,
 			.waiting = verb_is_increment(call->verb) ? WAITS_FOR_FAILOVER : WAITS_FOR_RESULT,
-			.predict = call->verb->writes || call->options->input || verb_can_batch(call) ? NULL : predict,
+			.predict = is_predictable ? predict : NULL,
 			.predict_self = &prediction},
 		shape);
 
@@ -272,7 +282,9 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);
 	call.batches = verb_can_batch(&call);
-	status = run_call(remote, settings, &call, &output);
+	call.is_upgraded = verb_wants_upgrade(&call) && remote_has_capabilities(remote, SKILL_V0_9);
+	status = verb_has_plan(&options) && !call.is_upgraded ? remote_outcome(remote, ERROR_OLDER_MEMBER)
+							      : run_call(remote, settings, &call, &output);
 	if (output.size > 0)
 		printed = collection_print(&output);
 	if (printed != EXIT_YES && status == EXIT_YES && verb->writes && !settings->print_version)

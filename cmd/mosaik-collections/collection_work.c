@@ -10,6 +10,8 @@
 #include "core/base/memory.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/mosaik-collections/job_command.h"
+#include "cmd/mosaik-collections/job_report.h"
+#include "program/client/remote_settings.h"
 #include "program/lease/record_argument.h"
 #include "program/options/notice.h"
 #include "io/os/stdio.h"
@@ -114,10 +116,12 @@ static bool has_lost_job(const struct job_slot *slot)
 	return slot != NULL;
 }
 
-static void on_exit_of(struct work *work, const struct command_slot *runner, struct job_slot *slot, struct guardian_end *end)
+static void on_exit_of(struct work *work, struct command_slot *runner, struct job_slot *slot, struct guardian_end *end)
 {
 	if (slot->part[PART_VALUE].size > 0) /* an empty job does not show whether the command reads */
 		record_argument_check_read(work->invocation->command, end);
+	if (work->command.style->has_result && end->status == 0)
+		job_set_result(slot, command_slot_result(runner, job_result_max(slot), end));
 	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
 	struct work_failure failure = command_slot_failure(runner, end->status);
 	bool was_slowed = breaker_is_open(&work->claim.pool.breaker);
@@ -392,6 +396,20 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	return status;
 }
 
+/* Returns the exit status. */
+static int check_results_are_kept(struct remote *remote)
+{
+	struct store_info info;
+
+	if (!remote_has_capabilities(remote, SKILL_V0_9))
+		return remote_outcome(remote, ERROR_OLDER_MEMBER);
+	int status = remote_settings_read(remote, &info);
+
+	return status == EXIT_YES && info.settings.keep_done == 0
+		? job_report_keeps_none(remote, "--reply cannot store a result")
+		: status;
+}
+
 int collection_work_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
@@ -419,6 +437,8 @@ int collection_work_run(const struct collection_invocation *invocation)
 	snprintf(missing, sizeof missing, "no replica of pqueue '%s' was found", invocation->store);
 	wanted.missing = wanted.waiting == WAITS_FOR_GROUP ? missing : NULL;
 	work.remote = collection_find(invocation, wanted, &shape);
+	if (settings->worker.style.has_result && (status = check_results_are_kept(work.remote)) != EXIT_YES)
+		return remote_free(work.remote, status);
 	work.drain_at = msec_after(remote_started(work.remote), settings->common.timeout);
 	remote_deadline(work.remote, MSEC_NEVER);
 	remote_set_idempotent(work.remote, true); /* the pool copes with a failover during any request */

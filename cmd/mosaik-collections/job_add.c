@@ -83,6 +83,7 @@ static int send_batch(struct job_adder *adder)
 			.priority = buffer_bytes(&adder->priority),
 			.delay = (uint64_t)adder->options.delay,
 			.values = buffer_bytes(&adder->batch)});
+	verb_add_plan(&adder->options, &command);
 	remote_check_member(adder->remote);
 	error = remote_ask(adder->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)},
 		&answer);
@@ -207,6 +208,8 @@ static int prepare(struct job_adder *adder, const char *priority)
 		report("operand", NULL, VERB_NO_NEW_KEYS);
 		return EXIT_USAGE;
 	}
+	if (verb_has_plan(&adder->options) && !remote_has_capabilities(adder->remote, SKILL_V0_9))
+		return remote_outcome(adder->remote, ERROR_OLDER_MEMBER);
 	pqueue_serial_key(type[PART_KEY], PQUEUE_WALL_MAX * PQUEUE_SERIALS_PER_MSEC, &adder->value);
 	adder->key_size = adder->value.size;
 	error = remote_ask(adder->remote, &(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG}, &answer);

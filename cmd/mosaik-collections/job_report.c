@@ -6,9 +6,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "program/client/remote_settings.h"
 #include "program/options/options.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
+
+#define ADVISED_KEEP_DONE (UINT64_C(7) * 86400000) /* msec */
 
 /* A key that the report has truncated may not be valid for its type. */
 static void warn_of_job(const char *fate, enum type type, struct bytes key)
@@ -51,6 +54,17 @@ void job_report_answer(const struct verb_call *call, struct bytes answer)
 
 	if (verb_is_push(call->verb) && result_decode(answer, &result) == OK)
 		job_report_evictions(call->shape, &result);
+}
+
+int job_report_keeps_none(const struct remote *remote, const char *consequence)
+{
+	struct store_settings edit = {0};
+	char advice[ADVICE_SIZE];
+
+	store_settings_set_number(&edit, SETTING_KEEP_DONE, ADVISED_KEEP_DONE);
+	report("not-kept", NULL, "the queue keeps no done jobs, so %s; run %s", consequence,
+		remote_settings_advise(remote, &edit, advice));
+	return EXIT_CONFIG;
 }
 
 const char *job_report_refusal(const struct verb_call *call, char text[VALUES_PROBLEM_SIZE])

@@ -34,6 +34,7 @@ collection_run collection_work_run;            /* pqueue */
 collection_run collection_add_run;             /* pqueue: add with - */
 collection_run collection_retry_run;           /* pqueue */
 collection_run collection_held_run;            /* pqueue: ls and len of the jobs that are not ready */
+collection_run collection_result_run;          /* pqueue */
 collection_run collection_pause_run;           /* pqueue: pause -w */
 int collection_count_selections(const struct job_selection *selection);   /* the options that collection_held_run needs */
 collection_run collection_delete_prefix_run;   /* map, set: del and rm with --prefix */

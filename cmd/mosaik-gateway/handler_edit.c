@@ -47,6 +47,8 @@ static void step(struct task *task)
 		task_finish(task);
 	} else if (error == OK) {
 		task_propose(task);
+	} else if (error == ERROR_OLDER_MEMBER) {
+		task_fail(task, error);
 	} else {
 		api_fail(&task->error, 409, "served", "only a placed store has 'replicas' and 'on'");
 		task_finish(task);

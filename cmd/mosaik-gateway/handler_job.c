@@ -8,6 +8,7 @@
 #include "stores/collections/lease_expiry.h"
 #include "stores/collections/pqueue_gated.h"
 #include "stores/jobs/job_pool.h"
+#include "stores/outcomes/outcome_wire.h"
 
 struct job_task {
 	msec sent_at;
@@ -22,6 +23,24 @@ static bool needs_new_command(const struct api_request *request)
 	return member[API_LEASES].name || member[API_ERROR].name || member[API_RETRY_DELAY].name || member[API_REJECT].name;
 }
 
+/* A result that is no string is kept as JSON. Returns false if the task has finished. */
+static bool put_finish(struct task *task)
+{
+	const struct api_value *given = &task->request.member[API_RESULT];
+	bool is_text = given->encoding == API_IS_BASE64 || given->json.data[0] == '"';
+	struct buffer result = {0};
+
+	if (!api_value_text(given, is_text ? TYPE_BYTES : TYPE_JSON, &result, &task->error))
+		task_finish(task);
+	else if (!channel_has_capabilities(task->user.channel, SKILL_V0_9))
+		task_fail(task, ERROR_OLDER_MEMBER);
+	else
+		outcome_finish(&task->command,
+			&(struct job_finish){task->handle.bytes, task->handle.id, buffer_bytes(&result), .must_keep = true});
+	buffer_fini(&result);
+	return task->command.size > 0;
+}
+
 static void step(struct task *task)
 {
 	const struct api_handle *lease = &task->handle;
@@ -32,6 +51,11 @@ static void step(struct task *task)
 		return;
 	}
 	((struct job_task *)task->state)->sent_at = task_now(task);
+	if (task->request.member[API_RESULT].name) {
+		if (put_finish(task))
+			task_propose(task);
+		return;
+	}
 	if (task->request.action == API_DO_CLAIM)
 		pqueue_renew_for(&task->command, lease->bytes, &lease->id, lease_span(lease->length));
 	else if (task->request.action == API_DO_RENEW_JOB)
@@ -64,7 +88,11 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 
 	if (answer->reason != OK) {
 		task_explain(task, answer->reason);
-	} else if (result_decode(answer->bytes, &result) != OK || outcome_is_refusal(result.outcome)) {
+	} else if (result_decode(answer->bytes, &result) == OK && result.outcome == OUTCOME_RANGE) {
+		handler_job_result_refuse(task);
+	} else if (result.outcome == OUTCOME_LARGE) {
+		api_fail(&task->error, 400, "too-large", "the result exceeds 64 KiB, or 1 MiB together with the job");
+	} else if (outcome_is_refusal(result.outcome)) {
 		task_explain(task, ERROR_MALFORMED);
 	} else if (result.outcome != OUTCOME_DONE) {
 		api_fail(&task->error, 410, "lost",

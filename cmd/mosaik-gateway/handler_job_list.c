@@ -19,26 +19,34 @@ static void on_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	struct task *task = self;
 
 	(void)index;
-	if (!counts(task))
-		job_text_put(pages_of(task), part, &task->output);
+	if (counts(task))
+		return;
+	const struct job_view job = job_view_of_page(pages_of(task), part);
+
+	job_text_put_json(&job, &task->output);
 }
 
+/* The route `failed` has no member. */
 static enum pqueue_selection selection_of(const struct api_value *member)
 {
-	if (member[API_FAILED].name)
-		return PQUEUE_FAILED_JOBS;
+	if (member[API_DONE].name || member[API_TAKEN].name)
+		return member[API_DONE].name ? PQUEUE_DONE_JOBS : PQUEUE_TAKEN_JOBS;
 	return member[API_RUNNING].name    ? PQUEUE_RUNNING_JOBS
 		: member[API_DELAYED].name ? PQUEUE_DELAYED_JOBS
-					   : PQUEUE_TAKEN_JOBS;
+					   : PQUEUE_FAILED_JOBS;
 }
 
 static void start(struct task *task)
 {
 	struct collection_pages *pages = pages_of(task);
+	bool is_upgraded = channel_has_capabilities(task->user.channel, SKILL_V0_9);
+	enum pages_detail shown = is_upgraded ? PAGES_WITH_RECORDS : PAGES_WITH_ERRORS;
 
 	*pages = (struct collection_pages){.shape = task_shape(task), .entry = on_job, .self = task};
-	pages_select_jobs(pages, selection_of(task->request.member), counts(task) ? PAGES_ONLY_COUNT : PAGES_WITH_ERRORS);
+	pages_select_jobs(pages, selection_of(task->request.member), counts(task) ? PAGES_ONLY_COUNT : shown);
 	task->shows_version = true;
+	if (pages->list == PAGES_DONE && !is_upgraded)
+		task_fail(task, ERROR_OLDER_MEMBER);
 }
 
 static void step(struct task *task)

@@ -35,10 +35,14 @@ static void start(struct task *task)
 	struct verb_call *call = &state->operands.call;
 
 	task->shows_version = true;
-	if (api_operands_read(&task->request, task_shape(task), &state->operands, &task->error))
-		call->batches = verb_can_batch(call);
-	else
+	if (!api_operands_read(&task->request, task_shape(task), &state->operands, &task->error)) {
 		task_finish(task);
+		return;
+	}
+	call->batches = verb_can_batch(call);
+	call->is_upgraded = verb_wants_upgrade(call) && channel_has_capabilities(task->user.channel, SKILL_V0_9);
+	if (verb_has_plan(call->options) && !call->is_upgraded)
+		task_fail(task, ERROR_OLDER_MEMBER);
 }
 
 static bool continues_snapshot(const struct task *task)
@@ -140,7 +144,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	}
 	state->has_answer = true;
 	state->snapshot = answer->position;
-	if (verb_is_push(call->verb) && result.outcome == OUTCOME_DONE)
+	if (verb_is_push(call->verb) && (result.outcome == OUTCOME_DONE || result.outcome == OUTCOME_NOTHING))
 		state->operands.options.form = VERB_JSON_OPEN;
 	if (call->respelling == RESPELLING_READS)
 		result = (struct result){.outcome = OUTCOME_MISMATCH, .left_out = true}; /* that of the cas */

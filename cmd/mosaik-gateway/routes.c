@@ -27,6 +27,7 @@ static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_FAIL] = &handler_job,
 	[API_DO_RELEASE_JOB] = &handler_job,
 	[API_DO_PAUSE_JOBS] = &handler_job_pause,
+	[API_DO_RESULT] = &handler_job_result,
 	[API_DO_ACQUIRE] = &handler_lock,
 	[API_DO_RENEW_LOCK] = &handler_lock,
 	[API_DO_RELEASE] = &handler_lock,

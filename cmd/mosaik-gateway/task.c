@@ -432,6 +432,7 @@ static enum channel_use use_of(const struct task *task, const struct api_request
 {
 	/* A shared channel may still lead to an earlier store of the name that `create` has reused. */
 	if (request->kind == API_LOCK || request->action == API_DO_WATCH || request->action == API_DO_CREATE ||
+		(request->action == API_DO_RESULT && api_request_waits(request)) ||
 		(task->reads_snapshot && request == &task->request))
 		return CHANNEL_PRIVATE;
 	if (request->member[API_WAIT].number > 0 && !(request->writes && request->kind == API_STREAM))

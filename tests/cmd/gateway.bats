@@ -72,11 +72,11 @@ load gateway
 	post 200 pqueue/q/take '' '{"priority":0,*'
 	post 200 pqueue/q/add '{"priority":1,"value":"x"}' '{"key":*}'
 	printf '{"priority":2,"key":"big","value":"%0200000d"}\n' 7 >big
-	post 200 pqueue/q/push @big ''
+	post 200 pqueue/q/push @big '{"added":true}'
 	post 409 pqueue/q/push '{"priority":1,"key":"z","value":""}' '*"error":"full"*evict*"applied":"no"*'
 	post 409 pqueue/q/add '{"priority":3,"value":"x"}' '*"error":"full"*'
 	post 400 pqueue/q/add '{"priority":3,"value":"x","evict":true,"no_evict":true}' '*cannot be combined*'
-	post 200 pqueue/q/push '{"priority":1,"key":"z","value":"","evict":true}' '{"evicted":"?*"}'
+	post 200 pqueue/q/push '{"priority":1,"key":"z","value":"","evict":true}' '{"added":true,"evicted":"?*"}'
 	post 200 pqueue/q/reprio '{"key":"z","priority":0}'
 	post 200 pqueue/q/cas '{"key":"z","from":"","to":"y"}'
 	post 200 pqueue/q/min '' '{"priority":0,"key":"z","value":"y"}'

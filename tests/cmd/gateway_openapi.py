@@ -175,6 +175,15 @@ def use_queue(call: Gateway) -> None:
     call("pqueue push", priority=9, key="c", value="final")
     call("pqueue rm", key="a")
     call("pqueue rm-range", range="1..5")
+    call("pqueue edit", keep_done=3600)
+    call("pqueue clear")
+    assert call("pqueue push", priority=1, key="a", value="x", at="2020-01-01Z") == {"added": True}
+    call("pqueue ack", lease=call("pqueue claim")["lease"], result="y")
+    assert call("pqueue result", key="a", wait=5)["result"] == "y"
+    assert len(call("pqueue ls", done=True)) == 1
+    call("pqueue push", priority=1, key="b", value="x", every=86400)
+    assert call("pqueue get", key="b")["every_ms"] == 86400000
+    call("pqueue failed")
     call("pqueue clear")
 
 

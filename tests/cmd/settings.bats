@@ -20,6 +20,7 @@ declare -gA example=(
 	[keep]='7d 7d 30d 30d'
 	[attempts]='2 2 9 9'
 	[backoff]='30s..1h 30s..1h 2m 2m'
+	[keep-done]='7d 7d 90s 90s'
 )
 
 options() { mosaik "$1" "$2" --list-options | grep -o -- '--[a-z-]*' | cut -c 3- | sort; }
@@ -39,7 +40,7 @@ column_of() { # KIND OPTION
 	case $1/$2 in
 	*/[lw]an) echo timing ;;
 	stream/replicas) echo wanted_replicas ;;
-	*) echo "$2" ;;
+	*) echo "${2//-/_}" ;;
 	esac
 }
 
@@ -89,7 +90,7 @@ by_command_line() { # KIND OPTION
 }
 
 by_gateway() { # KIND OPTION
-	local member=$2 value=${first[1]:-}
+	local member=${2//-/_} value=${first[1]:-}
 	[ -n "$value" ] || member=timing value=$2
 	post 200 "$1/$2/create" "{\"$member\":\"$value\"}"
 	shows "$1" "$2" "$2" "$shown"

@@ -16,6 +16,13 @@ static enum worker_reply parse(enum worker_protocol protocol, struct bytes line,
 	ASSERT(failure.delay == MSEC_NEVER || (failure.delay >= 0 && failure.delay <= RETRY_DELAY_MAX));
 	ASSERT(reply == WORKER_REPLY_FAILED ||
 		(failure.error.size == 0 && !failure.is_rejected && failure.delay == MSEC_NEVER));
+	if (reply == WORKER_REPLY_OK) {
+		struct buffer result = {0};
+
+		worker_protocol_result(protocol, line, &result);
+		ASSERT(result.size < line.size);
+		buffer_fini(&result);
+	}
 	return reply;
 }
 

@@ -5,6 +5,8 @@
 
 #include "core/base/check.h"
 #include "core/base/minmax.h"
+#include "core/wire/cbor.h"
+#include "stores/outcomes/job_table.h"
 
 #define RETRY_INTERVAL 200 /* msec */
 #define SPACE_RESERVE (1u << 20) /* bytes */
@@ -64,12 +66,30 @@ uint64_t backup_restore_space(uint64_t size, uint64_t used)
 	return upload + u64_min(used, UINT64_MAX - upload);
 }
 
+bool backup_restore_has_records(const struct backup_store *store)
+{
+	struct bytes rest = store->content, item;
+	struct stored_job job;
+	struct cbor in;
+
+	while (store->shape.kind == COLLECTION_PQUEUE && cbor_bytes_next(&rest, &item)) {
+		cbor_init_list(&in, item, SIZE_MAX);
+		backup_pager_count(store->pager, item.size);
+		if (cbor_peek(&in) != CBOR_NULL)
+			continue;
+		cbor_null(&in);
+		cbor_skip(&in);
+		return job_table_decode(cbor_bytes(&in), &job); /* records directly follow the entries */
+	}
+	return false;
+}
+
 void backup_restore_init(struct backup_restore *restore, const struct backup_store *store, const struct id *id)
 {
 	*restore = (struct backup_restore){.kind = store->shape.kind,
 		.unsent = store->content,
 		.pager = store->pager,
-		.upload = {.id = *id},
+		.upload = {.id = *id, .has_records = backup_restore_has_records(store)},
 		.give_up_at = MSEC_NEVER};
 	staging_begin(&restore->command, &restore->upload);
 }

@@ -52,6 +52,8 @@ struct restore_reply {
 /* The free bytes that a replica needs to restore `size` bytes of content, if its files now have `used` bytes. */
 uint64_t backup_restore_space(uint64_t size, uint64_t used);
 
+/* Whether the content has done jobs or schedules, which only replicas with SKILL_V0_9 may get. */
+bool backup_restore_has_records(const struct backup_store *store);
 /* store->content must outlive the restore. id: random. */
 void backup_restore_init(struct backup_restore *restore, const struct backup_store *store, const struct id *id);
 void backup_restore_fini(struct backup_restore *restore);

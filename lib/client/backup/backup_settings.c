@@ -31,6 +31,9 @@ struct store_settings backup_settings_lifted(const struct backup_store *saved)
 	/* Without saved settings, the capacity was never edited. */
 	if (store_settings_has(&saved->settings, SETTING_CAPACITY) && saved->shape.capacity > 0)
 		store_settings_set_number(&edit, SETTING_CAPACITY, 0);
+	/* A queue that keeps no done jobs would delete the restored ones. */
+	if (saved->settings.keep_done > 0)
+		store_settings_set_number(&edit, SETTING_KEEP_DONE, saved->settings.keep_done);
 	return edit;
 }
 
@@ -38,6 +41,9 @@ struct store_settings backup_settings_missing(const struct backup_store *saved, 
 {
 	uint32_t set = store_settings_with(SETTING_IS_EDITABLE) & ~store_settings_with(SETTING_IS_PLACED);
 
-	return store_settings_select(&saved->settings,
-		present ? set & store_settings_differences(&saved->settings, present) : set);
+	if (present)
+		return store_settings_select(&saved->settings, set & store_settings_differences(&saved->settings, present));
+	const struct store_settings portable = store_settings_portable(&saved->settings);
+
+	return store_settings_select(&portable, set);
 }

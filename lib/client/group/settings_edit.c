@@ -5,6 +5,8 @@ enum error settings_edit_prepare(const struct store_info *info, const struct sto
 {
 	if (info->generation == 0 && (edit->named & store_settings_with(SETTING_IS_PLACED)) != 0)
 		return ERROR_NOT_ALLOWED;
+	if (store_settings_needs(edit) != 0 && store_settings_needs(&info->settings) == 0) /* it would skip the setting */
+		return ERROR_OLDER_MEMBER;
 	settings_edit_encode(edit, out);
 	return OK;
 }

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/text.h"
 #include "core/wire/cbor.h"
+#include "core/wire/skill.h"
 
 #define KEYS_MAX 64 /* in an encoding, including those of later versions */
 #define COLLECTIONS "map vec set cell once pqueue"
@@ -36,6 +37,9 @@ const struct setting_row setting_rows[SETTINGS] = {
 		.help = "fail a job or record after N attempts, or inf"},
 	[SETTING_BACKOFF] = {"backoff", "pqueue stream", SETTING_AS_BACKOFF, SETTING_IS_EDITABLE, AT(backoff), .value = "RANGE",
 		.help = "wait between attempts, such as 30s..1h or 1m"},
+	[SETTING_KEEP_DONE] = {"keep-done", "pqueue", SETTING_AS_DURATION,
+		SETTING_IS_EDITABLE | SETTING_TAKES_NONE | SETTING_IS_ONLY_LOGGED, AT(keep_done), .least = 1,
+		.most = SETTING_KEEP_DONE_MAX, .value = "DUR", .help = "keep done jobs and their results for DUR"},
 };
 
 /* ---- one field ---- */
@@ -199,6 +203,21 @@ struct store_settings store_settings_select(const struct store_settings *setting
 		if (settings->named & set & SETTING_BIT(setting))
 			copy(&selected, settings, setting);
 	return selected;
+}
+
+uint64_t store_settings_needs(const struct store_settings *settings)
+{
+	return store_settings_has(settings, SETTING_KEEP_DONE) ? SKILL_V0_9 : 0;
+}
+
+struct store_settings store_settings_portable(const struct store_settings *settings)
+{
+	return store_settings_select(settings, settings->keep_done > 0 ? UINT32_MAX : ~SETTING_BIT(SETTING_KEEP_DONE));
+}
+
+const char *store_settings_key(enum setting setting)
+{
+	return setting == SETTING_KEEP_DONE ? "keep_done" : setting_rows[setting].name;
 }
 
 struct retry_policy store_settings_retry_policy(const struct store_settings *settings)

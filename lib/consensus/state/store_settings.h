@@ -22,6 +22,7 @@
 #define SETTING_TAG_MAX 128 /* bytes */
 #define SETTING_REPLICAS_MAX 5
 #define SETTING_QUOTA_MIN 65536 /* bytes */
+#define SETTING_KEEP_DONE_MAX (UINT64_C(3650) * 86400000) /* msec */
 
 struct cbor;
 
@@ -36,6 +37,7 @@ enum setting {
 	SETTING_KEEP,
 	SETTING_ATTEMPTS,
 	SETTING_BACKOFF,
+	SETTING_KEEP_DONE,
 	SETTINGS
 };
 
@@ -55,6 +57,7 @@ struct store_settings {
 	struct stream_retention keep;
 	uint64_t attempts; /* before a job or record fails; or RETRY_UNLIMITED */
 	struct backoff_range backoff;
+	uint64_t keep_done; /* msec for which a queue keeps its done jobs; 0: it keeps none */
 };
 
 /* It selects the C type of the field, its encoding, its parser and its printer. */
@@ -65,6 +68,7 @@ enum setting_form {
 	SETTING_AS_COUNT, /* uint64_t */
 	SETTING_AS_ODD_COUNT, /* uint64_t */
 	SETTING_AS_SIZE, /* uint64_t, in bytes */
+	SETTING_AS_DURATION, /* uint64_t, in msec */
 	SETTING_AS_RETENTION, /* struct stream_retention */
 	SETTING_AS_BACKOFF /* struct backoff_range */
 };
@@ -74,11 +78,12 @@ enum setting_trait {
 	SETTING_IS_IN_ID = 2, /* the group id depends on the value with which the store was founded */
 	SETTING_IS_PLACED = 4, /* only a placed store has it, so no serve line does */
 	SETTING_TAKES_NONE = 8, /* the word "none" removes it */
-	SETTING_TAKES_INF = 16 /* the word "inf" means UINT64_MAX */
+	SETTING_TAKES_INF = 16, /* the word "inf" means UINT64_MAX */
+	SETTING_IS_ONLY_LOGGED = 32 /* it has an effect only from the log, so no serve line has it */
 };
 
 struct setting_row {
-	const char *name; /* of the option, the column of `info` and the JSON key */
+	const char *name; /* of the option */
 	const char *kinds; /* separated by spaces */
 	enum setting_form form;
 	unsigned traits;
@@ -90,6 +95,8 @@ struct setting_row {
 extern const struct setting_row setting_rows[SETTINGS];
 
 #define SETTING_EACH(setting) for (enum setting setting = 0; setting < SETTINGS; setting++)
+
+const char *store_settings_key(enum setting setting); /* the name of its column in `info`, and of its JSON member */
 
 /* These return sets of SETTING_BIT. */
 uint32_t store_settings_of_kind(const char *kind); /* "map", ..., "stream"; any other kind has none */
@@ -105,6 +112,11 @@ bool store_settings_equal(const struct store_settings *a, const struct store_set
 void store_settings_apply(struct store_settings *settings, const struct store_settings *edit);
 /* Returns the named settings that are in the set. The other fields are zero. */
 struct store_settings store_settings_select(const struct store_settings *settings, uint32_t set);
+
+/* Returns the marker (wire/level.h) without which a replica would skip one of the named settings, or 0. */
+uint64_t store_settings_needs(const struct store_settings *settings);
+/* Returns the same settings, but does not name those that need a marker and have their default. */
+struct store_settings store_settings_portable(const struct store_settings *settings);
 
 /* Returns `attempts` and `backoff`. One that is not named is unset. */
 struct retry_policy store_settings_retry_policy(const struct store_settings *settings);

@@ -14,6 +14,7 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_expiry.h"
 #include "stores/values/document.h"
+#include "stores/outcomes/job_record.h"
 
 #define WAIT_MAX 600000 /* msec */
 #define ELEMENTS_MAX 65536
@@ -90,6 +91,10 @@ static const struct api_rule rules[API_MEMBERS] = {
 	[API_REWIND_TO] = {"to", SYNTAX_POSITION, 0, API_NUMBER_MAX},
 	[API_OFFSET] = {"offset", SYNTAX_NUMBER, 0, API_NUMBER_MAX},
 	[API_OFFSETS] = {"offsets", SYNTAX_ARRAY, 1, ELEMENTS_MAX},
+	[API_AT] = {"at", SYNTAX_TEXT, 0, 0},
+	[API_EVERY] = {"every", SYNTAX_DURATION, JOB_EVERY_MIN, JOB_SPAN_MAX},
+	[API_DONE] = {"done", SYNTAX_FLAG, 1, 1},
+	[API_RESULT] = {"result", SYNTAX_DATA, 0, 0},
 	[API_NEXT] = {"next", SYNTAX_FLAG, 1, 1},
 };
 

@@ -79,6 +79,10 @@ enum api_member {
 	API_OFFSET,
 	API_OFFSETS,
 	API_NEXT,
+	API_AT,
+	API_EVERY,
+	API_DONE,
+	API_RESULT,
 	API_MEMBERS,
 };
 __extension__ typedef unsigned __int128 api_member_set;

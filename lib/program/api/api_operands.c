@@ -12,6 +12,7 @@
 #include "streams/replica/stream_mark.h"
 #include "stores/values/document.h"
 #include "core/wire/cbor.h"
+#include "program/verbs/job_text.h"
 
 #define OPTION_TEXTS_MAX 5
 
@@ -48,6 +49,17 @@ static bool add_text(struct api_operands *operands, enum api_member member, cons
 	return is_valid;
 }
 
+static bool read_time(const struct api_value *value, msec *out, struct api_error *error)
+{
+	struct buffer text = {0};
+
+	(void)document_text(value->json, &text);
+	buffer_append(&text, bytes_of("", 1));
+	*out = job_text_read_time((const char *)text.data);
+	buffer_fini(&text);
+	return *out != 0 || api_fail(error, 400, "usage", "'%s' must be " JOB_TEXT_TIMES, value->name);
+}
+
 static bool read_options(const struct api_value member[API_MEMBERS], struct api_operands *operands, struct api_error *error)
 {
 	struct verb_options *options = &operands->options;
@@ -67,6 +79,7 @@ static bool read_options(const struct api_value member[API_MEMBERS], struct api_
 	*options = (struct verb_options){.form = VERB_JSON,
 		.ttl = (msec)member[API_TTL].number,
 		.delay = (msec)member[API_DELAY].number,
+		.every = (msec)member[API_EVERY].number,
 		.push = {.if_absent = member[API_IF_ABSENT].number,
 			.replace = member[API_REPLACE].number,
 			.evict = member[API_EVICT].number},
@@ -106,7 +119,8 @@ bool api_operands_read(const struct api_request *request, const struct collectio
 		if (!add_text(out, api_operand_member(verb, i), &request->member[api_operand_member(verb, i)], error))
 			return false;
 	out->call.count = out->count;
-	return read_options(request->member, out, error);
+	return read_options(request->member, out, error) &&
+		(!request->member[API_AT].name || read_time(&request->member[API_AT], &out->options.at, error));
 }
 
 void api_operands_fini(struct api_operands *operands)

@@ -45,7 +45,8 @@ static bool read_verb(const char *name, struct api_request *request, struct api_
 			? route->verb->writes
 			: route->action != API_DO_WATCH && route->action != API_DO_READ && route->action != API_DO_INFO &&
 				route->action != API_DO_STREAM_INFO && route->action != API_DO_MARK &&
-				route->action != API_DO_LIST_GROUPS && route->action != API_DO_LIST_RECORDS;
+				route->action != API_DO_LIST_GROUPS && route->action != API_DO_LIST_RECORDS &&
+				route->action != API_DO_RESULT && route->action != API_DO_LIST_JOBS;
 		request->party = route->action == API_DO_CREATE || route->action == API_DO_DESTROY ? API_ASKS_REGISTRY
 												   : API_ASKS_TARGET;
 		request->route = route;
@@ -159,7 +160,9 @@ static bool check_combinations(const struct api_request *request, struct api_for
 		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}, {API_AS, API_PUBLISHER},
 		{API_RUNNING, API_DELAYED}, {API_RUNNING, API_TAKEN}, {API_RUNNING, API_FAILED}, {API_RUNNING, API_DESC},
 		{API_DELAYED, API_TAKEN}, {API_DELAYED, API_FAILED}, {API_DELAYED, API_DESC}, {API_RETRY, API_ATTEMPTS},
-		{API_REPLACE, API_IF_ABSENT}, {API_EVICT, API_NO_EVICT}};
+		{API_REPLACE, API_IF_ABSENT}, {API_EVICT, API_NO_EVICT}, {API_DONE, API_TAKEN}, {API_DONE, API_FAILED},
+		{API_DONE, API_RUNNING}, {API_DONE, API_DELAYED}, {API_DONE, API_DESC}, {API_AT, API_DELAY},
+		{API_EVERY, API_DELAY}, {API_RESULT, API_LEASES}};
 	const struct api_value *member = request->member;
 	const struct verb *verb = request->verb;
 	enum api_member selector = verb ? API_PREFIX : API_ALL; /* of a batch */
@@ -249,7 +252,7 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 	if ((form.optional & API_BIT(API_PRIORITY)) && !out->member[API_PRIORITY].name)
 		out->member[API_PRIORITY] = default_priority();
 	if (out->member[API_TAKEN].name || out->member[API_FAILED].name || out->member[API_RUNNING].name ||
-		out->member[API_DELAYED].name)
+		out->member[API_DELAYED].name || out->member[API_DONE].name)
 		out->action = API_DO_LIST_JOBS;
 	else if (out->verb && out->member[API_WAIT].number > 0)
 		out->action = API_DO_PAUSE_JOBS;

@@ -27,6 +27,7 @@ enum api_action {
 	API_DO_FAIL,
 	API_DO_RELEASE_JOB,
 	API_DO_PAUSE_JOBS, /* `pause` of a queue with `wait` */
+	API_DO_RESULT,
 	API_DO_ACQUIRE,
 	API_DO_RENEW_LOCK,
 	API_DO_RELEASE,

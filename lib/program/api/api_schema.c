@@ -15,13 +15,14 @@
 #define NAME_SIZE 64
 #define ENTRY "index priority key value revision"
 #define CLAIMED_RECORD "run produced seq try lease valid_ms"
+#define OUTCOME "ready_at status failed_at last_error every_ms last_run finished_at result"
 #define LEASE "lease token valid_ms"
 
 /* The members of responses by their type. All others are whole numbers. */
-#define DATA_MEMBERS "priority key value evicted host data"
-#define TEXT_MEMBERS "op lease cursor error detail reason applied mark_str state last_error"
+#define DATA_MEMBERS "priority key value evicted host data result"
+#define TEXT_MEMBERS "op lease cursor error detail reason applied mark_str state last_run last_error"
 #define FLAG_MEMBERS "omitted last again is_on_hold"
-#define NULLABLE_MEMBERS "ttl_ms status failed_at ready_at last_error"
+#define NULLABLE_MEMBERS "ttl_ms status failed_at ready_at last_error last_run finished_at"
 
 static const struct api_object {
 	const char *name; /* NULL: the answer is a list of "Entry" */
@@ -29,11 +30,11 @@ static const struct api_object {
 	const char *found; /* the object in the optional array of that name; NULL: it has none */
 } answers[API_ANSWERS] = {
 	[API_GIVES_DONE] = {"Done", "", "count revision", NULL},
-	[API_GIVES_ENTRY] = {"Entry", "", ENTRY " state ready_at", NULL},
-	[API_GIVES_LOOKUP] = {"Lookup", "", ENTRY " state ready_at", "Entry"},
+	[API_GIVES_ENTRY] = {"Entry", "", ENTRY " state " OUTCOME, NULL},
+	[API_GIVES_LOOKUP] = {"Lookup", "", ENTRY " state " OUTCOME, "Entry"},
 	[API_GIVES_COUNT] = {"Count", "count", "", NULL},
 	[API_GIVES_TTL] = {"Lifetime", "ttl_ms", "", NULL},
-	[API_GIVES_PUSH] = {"Pushed", "", "key evicted", NULL},
+	[API_GIVES_PUSH] = {"Pushed", "", "key evicted added", NULL},
 	[API_GIVES_CLAIM] = {"Claim", "", LEASE " try priority key value", "ClaimedJob"},
 	[API_GIVES_JOB_LEASE] = {"JobLease", "", LEASE, "Lease"},
 	[API_GIVES_LEASE] = {"Lease", LEASE, "", NULL},
@@ -48,7 +49,7 @@ static const struct api_object {
 	[API_GIVES_FAILED_RECORDS] = {"FailedRecord", "offset attempts", "", NULL},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor", NULL},
 	[API_GIVES_RECORDS] = {"StreamRecord", "run", "produced cursor seq data next", NULL},
-	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at last_error ready_at", NULL},
+	[API_GIVES_JOBS] = {"Job", "", "priority key value host try " OUTCOME, NULL},
 };
 
 static const struct api_object others[] = {
@@ -56,7 +57,7 @@ static const struct api_object others[] = {
 	{"ClaimedJob", LEASE " try", "priority key value", NULL},
 	{"ClaimedRecord", CLAIMED_RECORD, "data again", NULL},
 	{"RenewedLease", "lease valid_ms", "", NULL},
-	{"Found", "", ENTRY " op omitted offset added next number skipped mark mark_str", NULL},
+	{"Found", "", ENTRY " op omitted offset added next number skipped mark mark_str state " OUTCOME, NULL},
 	{"Step", "op", "key value revision", NULL},
 };
 
@@ -169,16 +170,16 @@ static void put_plain(const struct api_rule *rule, struct buffer *out)
 static void put_setting(enum api_action action, enum setting setting, struct buffer *out)
 {
 	const struct setting_row *row = &setting_rows[setting];
-	struct api_rule rule = {row->name, SYNTAX_NUMBER, row->least, row->most};
+	struct api_rule rule = {store_settings_key(setting), SYNTAX_NUMBER, row->least, row->most};
 
-	if (row->form == SETTING_AS_RETENTION)
-		rule = (struct api_rule){row->name, SYNTAX_DURATION, 0, API_NUMBER_MAX};
+	if (row->form == SETTING_AS_RETENTION || row->form == SETTING_AS_DURATION)
+		rule = (struct api_rule){rule.name, SYNTAX_DURATION, 0, API_NUMBER_MAX};
 	if (row->form != SETTING_AS_RETENTION && !(row->traits & SETTING_TAKES_INF) &&
 		!(action == API_DO_EDIT && (row->traits & SETTING_TAKES_NONE))) {
 		put_bounded(&rule, out);
 		return;
 	}
-	json_put_open(out, row->name, '{');
+	json_put_open(out, store_settings_key(setting), '{');
 	json_put_open(out, "oneOf", '[');
 	rule.name = NULL;
 	put_bounded(&rule, out);
@@ -251,7 +252,9 @@ static void put_member(const struct api_object *object, const char *name, struct
 			put_nullable(out);
 		json_put_close(out, "}");
 	} else {
-		open_schema(name, options_has_word(FLAG_MEMBERS, name) ? "boolean" : "integer", out);
+		bool is_flag = options_has_word(FLAG_MEMBERS, name) || object == &answers[API_GIVES_PUSH];
+
+		open_schema(name, is_flag ? "boolean" : "integer", out);
 		if (options_has_word(NULLABLE_MEMBERS, name))
 			put_nullable(out);
 		json_put_close(out, "}");

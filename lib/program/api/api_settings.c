@@ -21,7 +21,7 @@ const struct api_rule *api_settings_rules(void)
 		bool is_text = form == SETTING_AS_TYPES || form == SETTING_AS_TAG || form == SETTING_AS_TIMING ||
 			form == SETTING_AS_BACKOFF;
 
-		rules[setting] = (struct api_rule){setting_rows[setting].name, is_text ? SYNTAX_TEXT : SYNTAX_SETTING, 0, 0};
+		rules[setting] = (struct api_rule){store_settings_key(setting), is_text ? SYNTAX_TEXT : SYNTAX_SETTING, 0, 0};
 	}
 	rules[API_SETTINGS_KEEP_BYTES] = (struct api_rule){"keep_bytes", SYNTAX_NUMBER, 1, API_NUMBER_MAX};
 	rules[API_SETTINGS_IF_ABSENT] = *api_body_rule(API_IF_ABSENT);
@@ -52,7 +52,7 @@ static void put_text(enum setting setting, struct bytes json, struct buffer *out
 {
 	if (json.data[0] == '"') {
 		(void)document_text(json, out);
-	} else if (setting_rows[setting].form == SETTING_AS_RETENTION) {
+	} else if (setting_rows[setting].form == SETTING_AS_RETENTION || setting_rows[setting].form == SETTING_AS_DURATION) {
 		api_body_put_seconds(json, out);
 		buffer_append(out, bytes_of_text("s"));
 	} else {
@@ -83,7 +83,7 @@ static bool read_setting(const char *kind, enum setting setting, struct bytes js
 		is_valid = read_types(kind, (const char *)text.data, settings, error);
 	else
 		is_valid = setting_text_parse(settings, setting, (const char *)text.data, problem) ||
-			api_fail(error, 400, "operand", "'%s' is invalid: %s", setting_rows[setting].name, problem);
+			api_fail(error, 400, "operand", "'%s' is invalid: %s", store_settings_key(setting), problem);
 	buffer_fini(&text);
 	return is_valid;
 }

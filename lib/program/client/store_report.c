@@ -19,8 +19,10 @@ static bool is_number(enum setting setting)
 /* The column `replicas` of a stream counts those that are up. */
 static struct column column_of(const char *kind, enum setting setting)
 {
+	if (setting == SETTING_KEEP_DONE) /* scripts of 0.8 read the line by position */
+		return (struct column){store_settings_key(setting), COLUMN_EXTRA_TEXT};
 	if (strcmp(kind, STREAM_KIND) != 0)
-		return (struct column){setting_rows[setting].name, is_number(setting) ? COLUMN_NUMBER : COLUMN_TEXT};
+		return (struct column){store_settings_key(setting), is_number(setting) ? COLUMN_NUMBER : COLUMN_TEXT};
 	return (struct column){setting == SETTING_REPLICAS ? "wanted_replicas" : setting_rows[setting].name,
 		is_number(setting) ? COLUMN_EXTRA_NUMBER : COLUMN_EXTRA_TEXT};
 }

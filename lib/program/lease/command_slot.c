@@ -1,19 +1,38 @@
 /* command_slot.c - see command_slot.h. */
 #include "program/lease/command_slot.h"
 
+#include <errno.h>
+#include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "program/lease/record_argument.h"
 #include "program/options/exit.h"
 #include "program/stdio/command.h"
 #include "core/base/memory.h"
+#include "program/options/options.h"
+
+static const char result_refusal[] = "its result exceeds 64 KiB, or 1 MiB together with the job";
 
 void command_slot_init(struct command_slot *slot, const struct slot_command *command)
 {
-	*slot = (struct command_slot){.command = command};
-	if (command->style->protocol != WORKER_NONE)
-		slot->persistent = persistent_command_new(runtime_loop(command->runtime), command->argv,
-			command->style->protocol, command->grace);
+	struct uv_loop_s *loop = runtime_loop(command->runtime);
+
+	*slot = (struct command_slot){.command = command, .output = -1};
+	if (command->style->keeps_stderr && (slot->errors = error_tail_open(loop)) == NULL)
+		fail(EXIT_WRAPPER, "command", NULL, "cannot create a pipe for --keep-stderr: %s", strerror(errno));
+	if (command->style->protocol == WORKER_NONE)
+		return;
+	slot->persistent = persistent_command_new(loop, command->argv, command->style->protocol, command->grace);
+	persistent_command_capture(slot->persistent, error_tail_descriptor(slot->errors),
+		command->style->has_result ? &slot->result : NULL);
+}
+
+static void close_output(struct command_slot *slot)
+{
+	if (slot->output >= 0)
+		close(slot->output);
+	slot->output = -1;
 }
 
 void command_slot_stop(struct command_slot *slot)
@@ -27,19 +46,27 @@ void command_slot_fini(struct command_slot *slot)
 	lease_supervisor_close(&slot->leased);
 	persistent_command_free(slot->persistent);
 	slot->persistent = NULL;
+	error_tail_close(slot->errors);
+	slot->errors = NULL;
+	close_output(slot);
+	buffer_fini(&slot->result);
 }
 
 static int start_guarded(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input)
 {
-	if (job->output != NULL) {
-		*job->output = memfd_create("output", MFD_CLOEXEC);
-		if (*job->output < 0)
+	int *output = slot->command->style->has_result ? &slot->output : job->output;
+
+	close_output(slot);
+	if (output != NULL) {
+		*output = memfd_create("output", MFD_CLOEXEC);
+		if (*output < 0)
 			return command_failed(argv[0]);
 	}
 	lease_supervisor_start(&slot->leased, runtime_loop(slot->command->runtime),
 		&(struct guardian_options){.argv = argv,
 			.input = &input,
-			.output = job->output,
+			.output = output,
+			.errors = error_tail_descriptor(slot->errors),
 			.lease_until = job->stop_at,
 			.grace = slot->command->grace,
 			.has_strict_grace = true,
@@ -52,7 +79,7 @@ static int start_process(struct command_slot *slot, const struct slot_job *job, 
 	struct runtime *runtime = slot->command->runtime;
 	int status = 0;
 
-	if (job->stop_at != MSEC_NEVER)
+	if (job->stop_at != MSEC_NEVER || slot->errors != NULL)
 		return start_guarded(slot, job, argv, input);
 	slot->child = job->output != NULL ? command_start_answering(runtime, argv, &input, job->output, &status)
 					  : command_start(runtime, argv, &input, &status);
@@ -62,6 +89,7 @@ static int start_process(struct command_slot *slot, const struct slot_job *job, 
 int command_slot_start(struct command_slot *slot, const struct slot_job *job)
 {
 	slot->refusal = NULL;
+	error_tail_cut(slot->errors);
 	if (slot->persistent != NULL) {
 		persistent_command_start(slot->persistent, &job->work, job->stop_at);
 		return 0;
@@ -121,8 +149,10 @@ static bool has_ended(struct command_slot *slot, msec stop_at, struct guardian_e
 /* Status 0 would also acknowledge the jobs that the command has not read. */
 bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_end *end)
 {
+	error_tail_turn(slot->errors);
 	if (!has_ended(slot, stop_at, end))
 		return false;
+	error_tail_cut(slot->errors);
 	if (slot->command->style->batch.size > 0 && end->status == 0 && !end->lease_was_over &&
 		end->reading != CHILD_READ_ALL) {
 		slot->refusal = "the command did not read its whole batch";
@@ -141,6 +171,7 @@ bool command_slot_sweep(struct command_slot *slot, bool spares)
 
 void command_slot_renew(struct command_slot *slot, msec stop_at)
 {
+	error_tail_turn(slot->errors);
 	if (slot->persistent != NULL)
 		persistent_command_renew(slot->persistent, stop_at);
 }
@@ -149,6 +180,7 @@ void command_slot_idle_turn(struct command_slot *slot)
 {
 	struct guardian_end end;
 
+	error_tail_turn(slot->errors);
 	if (slot->persistent != NULL)
 		(void)persistent_command_turn(slot->persistent, &end);
 }
@@ -169,7 +201,25 @@ void command_slot_signal(struct command_slot *slot, int signal_number)
 
 msec command_slot_deadline(const struct command_slot *slot)
 {
-	return slot->persistent != NULL ? persistent_command_deadline(slot->persistent) : MSEC_NEVER;
+	return msec_min(error_tail_deadline(slot->errors),
+		slot->persistent != NULL ? persistent_command_deadline(slot->persistent) : MSEC_NEVER);
+}
+
+struct bytes command_slot_result(struct command_slot *slot, size_t size_max, struct guardian_end *end)
+{
+	if (slot->output >= 0) {
+		buffer_clear(&slot->result);
+		ssize_t size = pread(slot->output, buffer_extend(&slot->result, size_max + 1), size_max + 1, 0);
+
+		slot->result.size = size > 0 ? (size_t)size : 0;
+		end->status = size < 0 ? EXIT_WRAPPER : end->status;
+		close_output(slot);
+	}
+	if (slot->result.size <= size_max)
+		return buffer_bytes(&slot->result);
+	slot->refusal = result_refusal;
+	end->status = EXIT_DATA;
+	return bytes_of(NULL, 0);
 }
 
 const char *command_slot_cause(const struct command_slot *slot)
@@ -184,10 +234,12 @@ struct work_failure command_slot_failure(const struct command_slot *slot, int st
 
 	if (slot->refusal != NULL) {
 		failure.error = bytes_of_text(slot->refusal);
-		failure.is_rejected = slot->command->style->batch.size > 0;
+		failure.is_rejected = slot->command->style->batch.size > 0 || slot->refusal == result_refusal;
 	} else if (slot->persistent != NULL) {
 		failure = worker_failure_of(persistent_command_reply(slot->persistent), status);
 	}
+	if (failure.error.size == 0)
+		failure.error = error_tail_text(slot->errors);
 	failure.is_rejected |= failure.status == status && command_style_rejects(slot->command->style, status);
 	return failure;
 }

@@ -9,6 +9,7 @@
 #define CMD_COMMAND_SLOT_H
 
 #include "program/lease/command_style.h"
+#include "program/lease/error_tail.h"
 #include "program/lease/lease_supervisor.h"
 #include "program/lease/persistent_command.h"
 
@@ -26,6 +27,9 @@ struct command_slot { /* the caller may read `refusal` */
 	int stop_signal; /* that `child` was sent; 0: none */
 	struct lease_supervisor leased;
 	struct persistent_command *persistent; /* NULL: the command is not persistent */
+	struct error_tail *errors; /* NULL: the command inherits stderr */
+	int output; /* with style.has_result: the stdout of the last job, in memory; -1: none */
+	struct buffer result;
 };
 
 struct slot_job { /* borrowed */
@@ -59,6 +63,12 @@ void command_slot_idle_turn(struct command_slot *slot); /* between jobs: collect
 /* Asks the command to end. Its job then fails even with status 0, unless a persistent process still replies. */
 void command_slot_signal(struct command_slot *slot, int signal_number);
 msec command_slot_deadline(const struct command_slot *slot);
+
+/*
+ * With style.has_result, after a success: returns the command's output, or the result in its reply. It is borrowed until the
+ * next job. If it has more than size_max bytes, the job is rejected, and end->status becomes 65.
+ */
+struct bytes command_slot_result(struct command_slot *slot, size_t size_max, struct guardian_end *end);
 
 /* These describe the job that has just failed, and their texts are valid until the next call on the slot. */
 const char *command_slot_cause(const struct command_slot *slot); /* for a message; NULL: the exit status is the cause */

@@ -11,6 +11,8 @@
 struct command_style { /* starts zeroed */
 	enum worker_protocol protocol; /* --persistent or --persistent-json */
 	bool argument; /* --arg */
+	bool keeps_stderr; /* the end of the command's stderr is the error of a failure */
+	bool has_result; /* see command_slot_result */
 	const char *reject_on; /* exit statuses, separated by commas; NULL: none */
 	struct batch_options batch;
 };

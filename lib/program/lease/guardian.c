@@ -400,6 +400,7 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	if (options->pipes)
 		has_input = dup2(options->pipes[0], STDIN_FILENO) >= 0 && dup2(options->pipes[1], STDOUT_FILENO) >= 0;
+	has_input = has_input && (!options->errors || dup2(*options->errors, STDERR_FILENO) >= 0);
 	if (has_input && (!options->output || dup2(*options->output, STDOUT_FILENO) >= 0)) {
 		close_own_fds(guard->orders, guard->reports, options->host_lock);
 		guard->children = watch_children();

@@ -33,6 +33,7 @@ struct guardian_options {            /* pointers are borrowed */
 	char *const *argv;
 	const struct bytes *input;   /* the command's stdin; NULL: it inherits ours, and the terminal */
 	const int *output;           /* with `input`: a descriptor for its stdout; NULL: it inherits ours */
+	const int *errors;           /* a descriptor for its stderr; NULL: it inherits ours */
 	const int *pipes;            /* instead of `input`: two descriptors for its stdin and stdout; may be NULL */
 	msec lease_until;            /* by guardian_clock; MSEC_NEVER: the lease needs no renewal */
 	msec grace;                  /* from SIGTERM to SIGKILL, and from the command's exit to SIGTERM */

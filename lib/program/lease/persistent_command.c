@@ -36,6 +36,8 @@ struct persistent_command {
 	char *const *argv;
 	enum worker_protocol protocol;
 	msec grace;
+	const int *errors;
+	struct buffer *result;
 
 	struct lease_supervisor process;
 	int to, from;
@@ -151,6 +153,10 @@ static void on_reply(struct persistent_command *self, struct bytes line)
 	} else if (self->sent > 1) {
 		self->stage = STAGE_ANSWERED;
 	}
+	if (reply == WORKER_REPLY_OK && self->result != NULL) {
+		buffer_clear(self->result);
+		worker_protocol_result(self->protocol, line, self->result);
+	}
 	if (reply == WORKER_REPLY_OK)
 		return;
 	text_escape_into(line, ESCAPE_MESSAGE, shown, sizeof shown);
@@ -222,6 +228,7 @@ static bool spawn(struct persistent_command *self)
 	lease_supervisor_start(&self->process, self->loop,
 		&(struct guardian_options){.argv = self->argv,
 			.pipes = (int[]){to[0], from[1]},
+			.errors = self->errors,
 			.lease_until = self->lease_until,
 			.grace = self->grace,
 			.has_strict_grace = true});
@@ -310,6 +317,12 @@ struct persistent_command *persistent_command_new(struct uv_loop_s *loop, char *
 		.grace = grace,
 		.retire_at = MSEC_NEVER};
 	return self;
+}
+
+void persistent_command_capture(struct persistent_command *self, const int *errors, struct buffer *result)
+{
+	self->errors = errors;
+	self->result = result;
 }
 
 void persistent_command_close(struct persistent_command *self)

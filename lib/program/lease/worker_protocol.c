@@ -132,6 +132,27 @@ enum worker_reply worker_protocol_parse(enum worker_protocol protocol, struct by
 	return protocol == WORKER_JSON ? parse_json(line, text, failure) : parse_text(line, text, failure);
 }
 
+void worker_protocol_result(enum worker_protocol protocol, struct bytes line, struct buffer *out)
+{
+	struct buffer copy = {0};
+	struct json_object object;
+
+	if (protocol == WORKER_TEXT) {
+		line.size -= text_ends_with(line, "\r");
+		(void)text_take(&line, " \t");
+		(void)text_take(&line, " \t");
+		buffer_append(out, line);
+		return;
+	}
+	(void)text_skip(&line, TEXT_BOM);
+	buffer_append(&copy, line);
+	const struct json_value *result = json_read(copy.data, copy.size, &object) ? find_given(&object, "result") : NULL;
+
+	if (result != NULL)
+		buffer_append(out, result->text);
+	buffer_fini(&copy);
+}
+
 struct work_failure worker_failure_of(const struct worker_failure *reply, int status)
 {
 	if (reply->is_released)

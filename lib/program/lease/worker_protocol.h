@@ -3,7 +3,7 @@
  *
  *                 WORKER_TEXT                         WORKER_JSON
  *      request    job TAB ID TAB AGAIN TAB DATA       {"id":"ID","again":false,MEMBERS}
- *      success    ok TAB ID [TAB TEXT]                {"id":"ID","ok":true}
+ *      success    ok TAB ID [TAB TEXT]                {"id":"ID","ok":true[,"result":TEXT]}
  *      failure    err TAB ID [TAB TEXT]               {"id":"ID","ok":false[,"error":TEXT][,"reject":true][,"delay":SECONDS]}
  *
  * DATA is escaped as in host/coprocess.h. The JSON id is a string, because some libraries round numbers of 16 digits.
@@ -12,6 +12,7 @@
 #define CMD_WORKER_PROTOCOL_H
 
 #include "core/work/retry_policy.h"
+#include "core/base/blob.h"
 
 #define WORKER_ID_SIZE (sizeof "18446744073709551615")
 #define WORKER_EXAMPLE_SIZE (WORKER_ID_SIZE + 32)
@@ -47,6 +48,8 @@ void worker_protocol_request(enum worker_protocol protocol, const struct worker_
  */
 enum worker_reply worker_protocol_parse(enum worker_protocol protocol, struct bytes line, uint64_t id,
 	struct worker_failure *failure);
+/* Appends the TEXT of a line that is WORKER_REPLY_OK. A result that is no string is kept as JSON. */
+void worker_protocol_result(enum worker_protocol protocol, struct bytes line, struct buffer *out);
 /* Writes the reply for a success, for use in messages. */
 void worker_protocol_example(enum worker_protocol protocol, uint64_t id, char out[WORKER_EXAMPLE_SIZE]);
 

@@ -68,7 +68,7 @@ bool setting_options_include(const char *kinds, const char *words, const char *o
 	else if (options_has_word(words, "@edit"))
 		taken = store_settings_with(SETTING_IS_EDITABLE);
 	else if (options_has_word(words, "@serve"))
-		taken = ~store_settings_with(SETTING_IS_PLACED);
+		taken = ~store_settings_with(SETTING_IS_PLACED) & ~store_settings_with(SETTING_IS_ONLY_LOGGED);
 	return taken != 0 && (taken & setting_of(option) & settings_of(kinds)) != 0;
 }
 

@@ -98,6 +98,13 @@ static bool parse_tag(struct store_settings *settings, enum setting setting, con
 
 static bool read_number(const struct setting_row *row, const char *text, uint64_t *out)
 {
+	if (row->form == SETTING_AS_DURATION) {
+		msec duration = 0;
+		enum error error = options_duration(text, &duration);
+
+		*out = (uint64_t)duration;
+		return error == OK;
+	}
 	if (row->form == SETTING_AS_SIZE)
 		return options_size(text, out) == OK;
 	if ((row->traits & SETTING_TAKES_INF) && strcmp(text, INF) == 0) {
@@ -122,6 +129,9 @@ static void explain_number(const struct setting_row *row, const char *text, char
 	retention_text_format((struct stream_retention){.bytes = row->least, .age = MSEC_NEVER}, least);
 	if (row->form == SETTING_AS_ODD_COUNT)
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s must be 1, 3 or 5", row->name);
+	else if (row->form == SETTING_AS_DURATION)
+		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: '%.64s' is not a duration from 1ms to 3650d%s", row->name, text,
+			or_word);
 	else if (row->form == SETTING_AS_SIZE)
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: '%.64s' is not a size of at least %s (512M, 2G)%s", row->name,
 			text, least, or_word);
@@ -199,7 +209,9 @@ const char *setting_text_format(const struct store_settings *settings, enum sett
 	} else {
 		uint64_t number = store_settings_number(settings, setting);
 
-		if (form == SETTING_AS_SIZE && number % KIB == 0)
+		if (form == SETTING_AS_DURATION)
+			retention_text_format_duration((msec)number, out);
+		else if (form == SETTING_AS_SIZE && number % KIB == 0)
 			retention_text_format((struct stream_retention){.bytes = number, .age = MSEC_NEVER}, out);
 		else
 			snprintf(out, SETTING_TEXT_SIZE, "%" PRIu64, number);

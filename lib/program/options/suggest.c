@@ -87,7 +87,7 @@ static const struct {
 	{"map",
 		"serve get put set del rm has ttl clear cas incr txn len keys values ls update dump load watch wait resolve "
 		"declare-dead drop edit scale adopt"},
-	{"pqueue", "push add take work retry min max reprio rm-range pause"},
+	{"pqueue", "push add take work result retry min max reprio rm-range pause"},
 	{"vec", "push-front pop pop-front index-of insert swap truncate tail"},
 	{"set", "subset"},
 	{"catalog", "peers tags streams groups consumers backlog metrics top me id ping explain graph doctor announce"},

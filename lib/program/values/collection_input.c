@@ -83,6 +83,7 @@ struct collection_input {
 	struct entry_object object; /* of the last JSON entry */
 	uint64_t held;    /* the line of the value of a cell or once, which waits for the end of the input; 0: none */
 	struct entry_state state; /* of the last entry */
+	struct buffer state_text;
 };
 
 struct collection_input *collection_input_open(const struct collection_input_options *options)
@@ -113,6 +114,7 @@ void collection_input_close(struct collection_input *input)
 	feed_close(input->feed);
 	text_feed_close(input->text);
 	buffer_fini(&input->object.text);
+	buffer_fini(&input->state_text);
 	number_table_fini(&input->keys);
 	memory_free(input);
 }
@@ -498,7 +500,8 @@ static bool read_object(struct collection_input *input, struct bytes record, str
 	if (values_read_object(&input->shape, record, part, &input->object, problem) != OK)
 		return false;
 	return input->object.text.size == 0 || (values_members_check(input->kind, members, problem) &&
-		(input->has_keys || values_state_read(input->kind, members->value[MEMBER_STATE], &input->state, problem) == OK));
+		(input->has_keys ||
+			values_state_read(input->kind, members->value[MEMBER_STATE], &input->state, &input->state_text, problem) == OK));
 }
 
 static enum feed_status read_json(struct collection_input *input, struct bytes record, struct buffer part[PARTS])

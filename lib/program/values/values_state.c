@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "program/formats/json_put.h"
+#include "core/base/base64.h"
 #include "core/base/text.h"
 #include "stores/collections/lease.h"
 #include "stores/values/document.h"
@@ -15,7 +16,8 @@
 static const char *const job_states[] = {[ENTRY_PLAIN] = "\"ready\"",
 	[ENTRY_LEASED] = "\"running\"",
 	[ENTRY_DELAYED] = "\"delayed\"",
-	[ENTRY_FAILED] = "\"failed\""};
+	[ENTRY_FAILED] = "\"failed\"",
+	[ENTRY_DONE] = "\"done\""};
 
 #define LEASED "\"leased\""
 
@@ -27,9 +29,36 @@ bool values_state_is_required(const struct collection_shape *shape)
 		type_size(shape->type[has_key ? PART_KEY : PART_VALUE]) == 0;
 }
 
+static void put_time(const char *name, msec time, struct buffer *out)
+{
+	if (time != 0)
+		json_put_number(out, name, (uint64_t)time);
+}
+
+static void put_record(const struct job_record *record, struct buffer *out)
+{
+	bool is_done = record->ending == JOB_ENDED_DONE;
+
+	put_time("at", record->at, out);
+	put_time("every_ms", record->every, out);
+	put_time("next_at", record->every > 0 ? record->next_at : 0, out);
+	if (record->ending == JOB_HAS_NOT_ENDED)
+		return;
+	if (record->every > 0)
+		json_put_raw(out, "last_run", bytes_of_text(job_states[is_done ? ENTRY_DONE : ENTRY_FAILED]));
+	put_time("finished_at", record->ended_at, out);
+	if (!is_done && record->status != JOB_NO_STATUS)
+		json_put_number(out, "status", (uint64_t)record->status);
+	if (record->text.size > 0) {
+		json_put_name(out, NULL);
+		values_member(is_done ? "result" : "last_error", TYPE_BYTES, record->text, out);
+	}
+}
+
 void values_state_add(const struct collection_shape *shape, const struct entry_state *state, struct buffer *out)
 {
-	bool has_state = state->phase != ENTRY_PLAIN || state->attempts > 0 || state->left > 0;
+	bool has_state = state->phase != ENTRY_PLAIN || state->attempts > 0 || state->left > 0 ||
+		job_record_is_set(&state->record);
 
 	if (!has_state && !values_state_is_required(shape))
 		return;
@@ -37,8 +66,10 @@ void values_state_add(const struct collection_shape *shape, const struct entry_s
 	if (shape->kind == COLLECTION_PQUEUE) {
 		json_put_raw(out, "state", bytes_of_text(job_states[state->phase]));
 		json_put_number(out, "attempts", state->attempts);
-		if (state->phase == ENTRY_DELAYED)
+		if (state->phase == ENTRY_DELAYED &&
+			!(job_record_is_plan(&state->record) && state->record.phase == PLAN_WAITING))
 			json_put_number(out, "delay_ms", state->left);
+		put_record(&state->record, out);
 	} else if (state->phase == ENTRY_LEASED) {
 		json_put_raw(out, "state", bytes_of_text(LEASED));
 	} else if (has_state) {
@@ -63,13 +94,13 @@ static bool read_number(struct bytes name, struct bytes text, uint64_t most, uin
 
 static bool read_phase(struct bytes name, enum entry_phase *out, char problem[VALUES_PROBLEM_SIZE])
 {
-	for (unsigned i = 0; i <= ENTRY_FAILED; i++) {
+	for (unsigned i = 0; i <= ENTRY_DONE; i++) {
 		if (text_is(name, job_states[i])) {
 			*out = (enum entry_phase)i;
 			return true;
 		}
 	}
-	snprintf(problem, VALUES_PROBLEM_SIZE, "\"state\" in \"mosaik\" must be ready, running, delayed or failed");
+	snprintf(problem, VALUES_PROBLEM_SIZE, "\"state\" in \"mosaik\" must be ready, running, delayed, failed or done");
 	return false;
 }
 
@@ -83,7 +114,64 @@ static bool refuse_member(struct bytes name, char problem[VALUES_PROBLEM_SIZE])
 	return false;
 }
 
-static bool read_job_member(struct bytes name, struct bytes value, struct entry_state *out, char problem[VALUES_PROBLEM_SIZE])
+static bool read_time(struct bytes name, struct bytes value, msec *out, char problem[VALUES_PROBLEM_SIZE])
+{
+	uint64_t time = 0;
+	bool is_valid = read_number(name, value, JOB_TIME_MAX, &time, problem);
+
+	*out = (msec)time;
+	return is_valid;
+}
+
+static bool read_record_member(struct bytes name, struct bytes value, struct job_record *out, struct buffer *text,
+	char problem[VALUES_PROBLEM_SIZE])
+{
+	uint64_t status = 0;
+
+	if (text_is(name, "at") || text_is(name, "every_ms"))
+		return read_time(name, value, text_is(name, "at") ? &out->at : &out->every, problem);
+	if (text_is(name, "next_at") || text_is(name, "finished_at"))
+		return read_time(name, value, text_is(name, "next_at") ? &out->next_at : &out->ended_at, problem);
+	if (text_is(name, "status")) {
+		bool is_valid = read_number(name, value, UINT8_MAX, &status, problem);
+
+		out->status = (int)status;
+		return is_valid;
+	}
+	if (text_is(name, "last_run") && (text_is(value, job_states[ENTRY_DONE]) || text_is(value, job_states[ENTRY_FAILED]))) {
+		out->ending = text_is(value, job_states[ENTRY_DONE]) ? JOB_ENDED_DONE : JOB_ENDED_FAILED;
+		return true;
+	}
+	if ((text_is(name, "result") || text_is(name, "last_error")) && document_text(value, text))
+		return true;
+	return ((text_is(name, "result_b64") || text_is(name, "last_error_b64")) && value.data[0] == '"' &&
+		       base64_decode(bytes_of(value.data + 1, value.size - 2), text)) ||
+		refuse_member(name, problem);
+}
+
+/* Derives the parts of the record that have no member. */
+static bool complete_record(struct entry_state *state, struct bytes text, char problem[VALUES_PROBLEM_SIZE])
+{
+	struct job_record *record = &state->record;
+	bool is_done = state->phase == ENTRY_DONE, is_waiting = state->phase == ENTRY_DELAYED && state->left == 0;
+	bool has_ending = text.size > 0 || record->ended_at != 0 || record->status != JOB_NO_STATUS;
+
+	record->text = text;
+	if (is_done) {
+		record->ending = JOB_ENDED_DONE;
+		record->attempts = state->attempts;
+	}
+	if (record->every > 0 && !is_waiting)
+		record->phase = PLAN_STARTED;
+	if ((!job_record_is_set(record) || (job_record_is_valid(record) && is_done != job_record_is_plan(record))) &&
+		(!has_ending || record->ending != JOB_HAS_NOT_ENDED) && (record->next_at == 0 || record->every > 0))
+		return true;
+	snprintf(problem, VALUES_PROBLEM_SIZE, "\"mosaik\" has a schedule or an outcome that no job can have");
+	return false;
+}
+
+static bool read_job_member(struct bytes name, struct bytes value, struct entry_state *out, struct buffer *text,
+	char problem[VALUES_PROBLEM_SIZE])
 {
 	uint64_t attempts;
 
@@ -92,7 +180,7 @@ static bool read_job_member(struct bytes name, struct bytes value, struct entry_
 	if (text_is(name, "delay_ms"))
 		return read_number(name, value, LEASE_TTL_MAX, &out->left, problem);
 	if (!text_is(name, "attempts"))
-		return refuse_member(name, problem);
+		return read_record_member(name, value, &out->record, text, problem);
 	if (!read_number(name, value, UINT32_MAX, &attempts, problem))
 		return false;
 	out->attempts = (uint32_t)attempts;
@@ -113,7 +201,7 @@ static bool read_key_member(struct bytes name, struct bytes value, struct entry_
 	return true;
 }
 
-enum error values_state_read(enum collection_kind kind, struct bytes json, struct entry_state *out,
+enum error values_state_read(enum collection_kind kind, struct bytes json, struct entry_state *out, struct buffer *text,
 	char problem[VALUES_PROBLEM_SIZE])
 {
 	struct bytes name, value;
@@ -126,13 +214,15 @@ enum error values_state_read(enum collection_kind kind, struct bytes json, struc
 		snprintf(problem, VALUES_PROBLEM_SIZE, "its member \"mosaik\" is not an object");
 		return ERROR_BAD_TEXT;
 	}
+	buffer_clear(text);
+	out->record.status = JOB_NO_STATUS;
 	while (is_valid && document_next_member(&json, &name, &value)) {
 		if (kind == COLLECTION_PQUEUE)
-			is_valid = read_job_member(name, value, out, problem);
+			is_valid = read_job_member(name, value, out, text, problem);
 		else if (kind == COLLECTION_MAP || kind == COLLECTION_SET)
 			is_valid = read_key_member(name, value, out, problem);
 		else
 			is_valid = refuse_member(name, problem);
 	}
-	return is_valid ? OK : ERROR_BAD_TEXT;
+	return is_valid && complete_record(out, buffer_bytes(text), problem) ? OK : ERROR_BAD_TEXT;
 }

@@ -12,19 +12,23 @@
 #include "stores/collections/sequence.h"
 #include "stores/collections/set_wire.h"
 #include "stores/collections/vec_wire.h"
+#include "stores/outcomes/outcome_wire.h"
 
 void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted)
 {
 	pages->selection = selection;
-	pages->list = pages->last_list = selection == PQUEUE_FAILED_JOBS ? PAGES_FAILED : PAGES_TAKEN;
-	if (wanted == PAGES_ONLY_COUNT)
+	pages->list = selection == PQUEUE_FAILED_JOBS ? PAGES_FAILED : selection == PQUEUE_DONE_JOBS ? PAGES_DONE : PAGES_TAKEN;
+	pages->last_list = pages->list;
+	if (wanted == PAGES_ONLY_COUNT) {
 		pages->detail = PAGES_ONLY_COUNT;
-	else if (selection == PQUEUE_DELAYED_JOBS)
+	} else if (selection == PQUEUE_DELAYED_JOBS) {
 		pages->detail = PAGES_WITH_DELAYS;
-	else if (selection == PQUEUE_FAILED_JOBS && wanted == PAGES_WITH_ERRORS)
-		pages->detail = PAGES_WITH_ERRORS;
-	else
-		pages->with_states = selection == PQUEUE_RUNNING_JOBS;
+		pages->with_states = wanted == PAGES_WITH_RECORDS;
+	} else if (selection == PQUEUE_FAILED_JOBS) {
+		pages->detail = wanted == PAGES_PLAIN ? PAGES_PLAIN : PAGES_WITH_ERRORS;
+	} else {
+		pages->with_states = selection != PQUEUE_TAKEN_JOBS || wanted == PAGES_WITH_RECORDS;
+	}
 }
 
 static void encode(const struct collection_pages *pages, struct buffer *query)
@@ -34,6 +38,8 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 	if (pages->list != PAGES_READY) {
 		if (pages->detail == PAGES_ONLY_COUNT)
 			pqueue_count(query, pages->selection);
+		else if (pages->list == PAGES_DONE)
+			outcome_list_done(query, pages->resumes ? &after : NULL);
 		else if (pages->detail == PAGES_WITH_DELAYS)
 			pqueue_list_delayed(query, pages->resumes ? &after : NULL);
 		else if (pages->detail == PAGES_WITH_ERRORS)

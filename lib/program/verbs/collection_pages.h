@@ -13,14 +13,15 @@
 #include "stores/collections/export.h"
 #include "stores/collections/pqueue_control.h"
 
-/* The jobs of a pqueue are in three lists. Other kinds have only the first. */
-enum pages_list { PAGES_READY, PAGES_TAKEN, PAGES_FAILED };
+/* The jobs of a pqueue are in four lists. Other kinds have only the first. */
+enum pages_list { PAGES_READY, PAGES_TAKEN, PAGES_FAILED, PAGES_DONE };
 
 /* What is read of a job that is not ready. */
 enum pages_detail {
 	PAGES_PLAIN,
 	PAGES_WITH_ERRORS,     /* failed jobs, with `failure` and `error` */
 	PAGES_WITH_DELAYS,     /* delayed jobs, also with `ready_at` */
+	PAGES_WITH_RECORDS,    /* only for pages_select_jobs: all details, from members with SKILL_V0_9 */
 	PAGES_ONLY_COUNT       /* no job; `index` becomes their number */
 };
 
@@ -56,8 +57,8 @@ struct collection_pages {
 };
 
 /*
- * Makes `pages` read these jobs of a pqueue, and no others. wanted: PAGES_PLAIN, PAGES_WITH_ERRORS for all details, or
- * PAGES_ONLY_COUNT.
+ * Makes `pages` read these jobs of a pqueue, and no others. wanted: PAGES_PLAIN, PAGES_WITH_ERRORS for all details that
+ * version 0.8 has, PAGES_WITH_RECORDS or PAGES_ONLY_COUNT. Done jobs need SKILL_V0_9.
  */
 void pages_select_jobs(struct collection_pages *pages, enum pqueue_selection selection, enum pages_detail wanted);
 /* Appends the next question. Returns false if everything was read. */

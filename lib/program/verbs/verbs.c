@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "program/verbs/collection_value.h"
+#include "program/verbs/job_text.h"
 #include "program/values/values.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
@@ -15,6 +16,7 @@
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/vec_wire.h"
+#include "stores/outcomes/outcome_wire.h"
 
 #define LOOKUPS_SIZE_MAX (64u * 1024)   /* bytes of a batch with more than one lookup */
 
@@ -78,24 +80,57 @@ static bool compares_job(const struct verb_call *call)
 	return call->verb->other == verb_encode_push && !call->options->push.replace && !call->options->push.if_absent;
 }
 
-bool verb_reads_status(const struct verb_call *call)
+bool verb_shows_state(const struct verb_call *call)
 {
-	return call->verb->other == verb_encode_job && call->options->form == VERB_JSON && call->options->columns.count == 0;
+	const struct columns *columns = &call->options->columns;
+
+	return call->verb->other == verb_encode_job &&
+		(columns->count > 0 ? job_text_has_details(columns) : call->options->form == VERB_JSON);
+}
+
+bool verb_has_plan(const struct verb_options *options)
+{
+	return options->at > 0 || options->every > 0;
+}
+
+bool verb_wants_upgrade(const struct verb_call *call)
+{
+	return verb_has_plan(call->options) || call->verb->other == verb_encode_job;
+}
+
+void verb_add_plan(const struct verb_options *options, struct buffer *command)
+{
+	struct buffer push = *command, records = {0};
+
+	if (!verb_has_plan(options))
+		return;
+	*command = (struct buffer){0};
+	outcome_add_record(&records, &(struct job_record){.at = options->at, .every = options->every});
+	outcome_push(command, 0, buffer_bytes(&records), buffer_bytes(&push));
+	buffer_fini(&records);
+	buffer_fini(&push);
 }
 
 void verb_encode_job(const struct verb_call *call, struct buffer *out)
 {
-	(verb_reads_status(call) ? pqueue_get_status : pqueue_get)(out, buffer_bytes(&call->part[PART_KEY]));
+	struct bytes key = buffer_bytes(&call->part[PART_KEY]);
+
+	if (verb_shows_state(call))
+		(call->is_upgraded ? outcome_get_job : pqueue_get_status)(out, key);
+	else
+		(call->is_upgraded ? pqueue_get_status : pqueue_get)(out, key); /* only the first finds a done job */
 }
 
 void verb_encode_push(const struct verb_call *call, struct buffer *out)
 {
 	unsigned conditions = verb_conditions(call->options) | (compares_job(call) ? PQUEUE_ABSENT_OR_EQUAL : 0u);
+	bool is_wrapped = conditions != 0 || verb_has_plan(call->options);
 	struct buffer plain = {0};
 
-	plain_push(call, conditions != 0 ? &plain : out);
-	if (conditions != 0)
+	plain_push(call, is_wrapped ? &plain : out);
+	if (is_wrapped)
 		pqueue_push_with(out, conditions, buffer_bytes(&plain));
+	verb_add_plan(call->options, out);
 	buffer_fini(&plain);
 }
 
@@ -106,6 +141,7 @@ void verb_encode_add(const struct verb_call *call, struct buffer *out)
 	sequence_put(&values, buffer_bytes(&call->part[PART_VALUE]));
 	pqueue_add(out, &(struct pqueue_addition){.conditions = verb_conditions(call->options), .values = buffer_bytes(&values),
 		.priority = buffer_bytes(&call->part[PART_PRIORITY]), .delay = (uint64_t)call->options->delay});
+	verb_add_plan(call->options, out);
 	buffer_fini(&values);
 }
 

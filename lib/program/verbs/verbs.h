@@ -66,6 +66,7 @@ struct verb_options {
 	const char *value;           /* what else the verb needs to know; NULL: not given */
 	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
 	msec delay;                  /* push to a pqueue: until the job is ready; 0: none */
+	msec at, every;              /* push to a pqueue: see struct job_record; 0: not given */
 	struct push_conditions push;
 	struct revision_options revision;
 	bool highest;                /* take the highest, not the lowest */
@@ -92,7 +93,7 @@ enum verb_action {
 	VERB_IS_REQUEST, VERB_DO_SERVE, VERB_DO_RESOLVE, VERB_DO_RECOVER, VERB_DO_DECLARE_DEAD, VERB_DO_DROP, VERB_DO_STATUS,
 	VERB_DO_MEMBERS, VERB_DO_DUMP, VERB_DO_LOAD, VERB_DO_WATCH, VERB_DO_WAIT, VERB_DO_UPDATE, VERB_DO_TXN, VERB_DO_SUBSET,
 	VERB_DO_TAIL, VERB_DO_WORK, VERB_DO_RETRY, VERB_DO_CREATE, VERB_DO_DESTROY, VERB_DO_SCALE, VERB_DO_ADOPT,
-	VERB_DO_INFO, VERB_DO_EDIT, VERB_ACTIONS
+	VERB_DO_INFO, VERB_DO_EDIT, VERB_DO_RESULT, VERB_DO_FAILED, VERB_ACTIONS
 };
 
 struct verb {
@@ -133,6 +134,7 @@ struct verb_call {
 	const size_t *operand_size;  /* for operands that may contain NUL; NULL: none does */
 	size_t count;
 	bool batches;                /* a `get` of several entries may use export_lookups; see verb_can_batch */
+	bool is_upgraded;            /* all members have SKILL_V0_9; needed only with verb_wants_upgrade */
 
 	/* Operands of the current request, in stored form. */
 	struct buffer part[PARTS];
@@ -168,6 +170,11 @@ bool verb_can_batch(const struct verb_call *call);   /* whether it reads several
 bool verb_is_push(const struct verb *verb);
 /* Returns the conditions (collections/pqueue_intake.h) of `add`. `push` and `load` may have one more. */
 unsigned verb_conditions(const struct verb_options *options);
+/* With `at` or `every`, wraps the pqueue_push_with or pqueue_add in *command. It then needs SKILL_V0_9. */
+void verb_add_plan(const struct verb_options *options, struct buffer *command);
+bool verb_has_plan(const struct verb_options *options);
+/* Returns whether the call has a plan, or is a `get` of jobs, which shows more with SKILL_V0_9. */
+bool verb_wants_upgrade(const struct verb_call *call);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);
 

@@ -273,20 +273,42 @@ static bool show_page(struct verb_call *call, struct bytes answer, struct buffer
 	return error == OK;
 }
 
+static bool show_job(struct verb_call *call, const struct result *result, struct buffer *out)
+{
+	struct job_view job;
+
+	if (!job_view_read(call->shape, result, &job))
+		return false;
+	if (call->options->columns.count > 0)
+		job_text_put_row(&job, call->options->form, &call->options->columns, out);
+	else
+		job_text_put_json(&job, out);
+	return true;
+}
+
 static bool show_entry(struct verb_call *call, const struct result *result, struct buffer *out)
 {
-	struct pqueue_status status;
-
+	if (verb_shows_state(call))
+		return show_job(call, result, out);
+	if (result->values != PARTS)
+		return false;
 	for (unsigned i = 0; i < PARTS; i++)
 		if (collection_has(call->shape->kind, (enum part)i) && !type_holds(call->shape->type[i], result->value[i]))
 			return false;
-	if (!verb_reads_status(call))
-		verb_show_entry(call, 0, result->value, out);
-	else if (pqueue_status_read(result, &status))
-		job_text_put_status(call->shape, result->value, &status, out);
-	else
-		return false;
+	verb_show_entry(call, 0, result->value, out);
 	return true;
+}
+
+static void show_added(const struct verb_call *call, bool is_added, struct buffer *out)
+{
+	enum verb_form form = call->options->form;
+
+	if (call->verb->other != verb_encode_push || (form != VERB_JSON && form != VERB_JSON_OPEN))
+		return;
+	json_put_open(out, NULL, '{');
+	json_put_raw(out, "added", bytes_of_text(is_added ? "true" : "false"));
+	if (form == VERB_JSON)
+		json_put_close(out, "}\n");
 }
 
 /* ---- outcomes ---- */
@@ -379,7 +401,9 @@ static int answer_one(struct verb_call *call, struct bytes answer, struct buffer
 	if (result_decode(answer, &result) != OK)
 		return nonsense(call);
 	call->outcome = result.outcome;
-	call->revision = result.revision;
+	call->revision = call->shape->kind == COLLECTION_PQUEUE ? 0 : result.revision;
+	if (result.outcome == OUTCOME_DONE || result.outcome == OUTCOME_NOTHING)
+		show_added(call, result.outcome == OUTCOME_DONE, output);
 	if (result.outcome != OUTCOME_DONE)
 		return answer_no(call, &result, output);
 	is_list = result.values == 1;
@@ -409,7 +433,7 @@ static int answer_one(struct verb_call *call, struct bytes answer, struct buffer
 		show_value(call, buffer_bytes(&call->part[PART_VALUE]), 0, output);
 		break;
 	case SHOWN_ENTRIES:
-		is_shown = is_list ? show_page(call, answer, output) : result.values == PARTS && show_entry(call, &result, output);
+		is_shown = is_list ? show_page(call, answer, output) : show_entry(call, &result, output);
 		break;
 	}
 	if (!is_shown || result.left_out)

@@ -266,12 +266,12 @@ static const struct verb once_verbs[] = {
 
 static const struct verb pqueue_verbs[] = {
 	SERVE_AND_REPAIR(" capacity"),
-	{{"push", "STORE PRIO KEY VALUE|-", "add a job under KEY", WRITES " delay if-absent replace evict no-evict",
+	{{"push", "STORE PRIO KEY VALUE|-", "add a job under KEY", WRITES " delay at every if-absent replace evict no-evict",
 		"Add a job under a unique KEY; add generates one. A VALUE of - reads stdin.\n"
 		"Exit with status 1 if the queue is full, or if KEY has another value.\n"
 		"Example: mosaik pqueue push jobs 5 build v17"},
 		VERB_IS_REQUEST, "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = verb_encode_push},
-	{{"add", "STORE PRIO VALUE|- | STORE -", "add a job under a generated key", WRITES " message delay evict no-evict",
+	{{"add", "STORE PRIO VALUE|- | STORE -", "add a job under a generated key", WRITES " message delay at evict no-evict",
 		"Add a job under a new key, and print the key. Jobs of equal priority run in\n"
 		"the order of their arrival. With -, add a job for each line of stdin.\n"
 		"Without PRIO, - and -m give the priority 0.\n"
@@ -285,11 +285,17 @@ static const struct verb pqueue_verbs[] = {
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_ENTRIES, .other = verb_encode_take},
 	{{"work", "STORE -- CMD...", "run CMD for every job",
 		"id retry attempts parallel count max job-timeout idle arg persistent persistent-json drain "
-		"reject-on batch batch-wait",
+		"reject-on batch batch-wait reply keep-stderr",
 		"Run CMD for every job, with the value as a line on stdin (-F raw: exact), and\n"
 		"wait for more. A job whose CMD fails is retried. SIGTERM lets running jobs\n"
 		"finish; a second stops them.\n"
 		"Example: mosaik pqueue work jobs -P 4 --attempts 3 --idle 1s --arg -- echo"}, .action = VERB_DO_WORK},
+	{{"result", "STORE KEY", "print the result of a job", READS,
+		"Print what 'work --reply' has stored for a job; the queue needs --keep-done.\n"
+		"Exit with status 65 if the job has failed, 1 if there is none, and 124 if it\n"
+		"has not finished. -w DUR waits for it."}, .action = VERB_DO_RESULT},
+	{{"failed", "STORE", "list the failed jobs", READS " columns",
+		"Same as ls --failed. A terminal, -j and -o also show the cause of a failure."}, .action = VERB_DO_FAILED},
 	{{"dismiss", "STORE", "reset the number of evicted jobs", WRITES,
 		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},
@@ -314,10 +320,10 @@ static const struct verb pqueue_verbs[] = {
 	{{"get", "STORE KEY...", "print these jobs", READS " columns",
 		"Print these jobs, in any state. Exit with status 1 if any is missing."},
 		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_ENTRIES, .other = verb_encode_job},
-	{{"len", "STORE", "count the ready jobs", READS " taken failed running delayed",
+	{{"len", "STORE", "count the ready jobs", READS " taken failed running delayed done",
 		"Print the number of ready jobs."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .bare = pqueue_len},
-	{{"ls", "STORE", "list the ready jobs", READS " taken failed running delayed desc columns",
+	{{"ls", "STORE", "list the ready jobs", READS " taken failed running delayed done desc columns",
 		"Print the ready jobs, starting at the lowest priority."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
 	{{"reprio", "STORE KEY PRIO", "change the priority of a job", WRITES,

@@ -13,6 +13,7 @@
 #include "stores/collections/export.h"
 #include "stores/collections/sequence.h"
 #include "core/wire/skill.h"
+#include "consensus/state/settings_wire.h"
 
 #include <stdio.h>
 
@@ -237,7 +238,7 @@ static void expiry_clear(struct collection *self)
 
 void call_clear(struct call *call)
 {
-	uint64_t count = tree_count(&call->self->tree);
+	uint64_t count = tree_count(&call->self->tree) + tree_count(&call->self->done.entries);
 
 	if (cbor_end(&call->in) != OK)
 		return;
@@ -245,6 +246,8 @@ void call_clear(struct call *call)
 	tree_clear(&call->self->order);
 	tree_fini(&call->self->suspects);
 	tree_clear(&call->self->errors);
+	job_table_empty(&call->self->plans, tree_clear);
+	job_table_empty(&call->self->done, tree_clear);
 	buffer_fini(&call->self->waits);
 	hold_clear(call->self);
 	expiry_clear(call->self);
@@ -309,8 +312,11 @@ static uint64_t needs(const void *self, struct bytes command)
 {
 	struct cbor in;
 	uint64_t op = command_open(&in, command);
+	struct store_settings edit;
 
 	(void)self;
+	if (settings_is_edit(command))
+		return settings_edit_decode(command, &edit) == OK ? store_settings_needs(&edit) : 0;
 	if (in.failed || op < JOB_STAMP)
 		return 0;
 	if (revision_command(op) != NULL)
@@ -350,6 +356,8 @@ static void keep_hash_up(struct collection *self)
 	tree_digest_keep_up(&self->holds);
 	tree_digest_keep_up(&self->due);
 	tree_digest_keep_up(&self->errors);
+	tree_digest_keep_up(&self->plans.entries);
+	tree_digest_keep_up(&self->done.entries);
 }
 
 static void apply(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
@@ -434,6 +442,13 @@ void page_answer(struct page *page, bool more, struct buffer *answer)
 	buffer_fini(&page->entries);
 }
 
+query_function *query_of(const struct kind *kind, uint64_t op)
+{
+	if (op < kind->query_count)
+		return kind->queries[op];
+	return op == QUERY_LOOKUPS ? query_lookups : kind == &pqueue_kind ? outcome_query(op) : NULL;
+}
+
 static enum error query(const void *self, struct bytes encoded, struct buffer *answer)
 {
 	const struct collection *collection = self;
@@ -443,9 +458,11 @@ static enum error query(const void *self, struct bytes encoded, struct buffer *a
 
 	cbor_init_list(&in, encoded, SIZE_MAX);
 	op = cbor_uint(&in);
-	if (in.failed || (op >= collection->kind->query_count && op != QUERY_LOOKUPS))
+	query_function *answer_to = in.failed ? NULL : query_of(collection->kind, op);
+
+	if (answer_to == NULL)
 		return ERROR_MALFORMED;
-	(op == QUERY_LOOKUPS ? query_lookups : collection->kind->queries[op])(collection, &in, answer);
+	answer_to(collection, &in, answer);
 	ASSERT((answer->size > before) == (cbor_end(&in) == OK));
 	return cbor_end(&in);
 }
@@ -488,6 +505,10 @@ static void *freeze(const void *self)
 	frozen->mode = collection->mode;
 	frozen->finished = collection->finished;
 	frozen->errors = tree_snapshot(&collection->errors);
+	frozen->timed = tree_snapshot(&collection->timed);
+	frozen->plans = job_table_snapshot(&collection->plans);
+	frozen->done = job_table_snapshot(&collection->done);
+	frozen->keep_done = collection->keep_done;
 	frozen->staging = staging_freeze(collection->staging);
 	return frozen;
 }
@@ -534,11 +555,11 @@ static void put_age(const struct collection *self, struct buffer *item)
 	cbor_put_bytes(item, bytes_of(age, sizeof age));
 }
 
-/* Behind all entries come holds, then times to live and the age: a store without them has none of these items. */
+/* After the entries come job records, holds, TTLs and the age. A store without them has none of these items. */
 bool collection_items(void *frozen, enum item_form form, uint64_t *cursor, size_t enough, struct buffer *out)
 {
 	const struct collection *self = frozen;
-	const struct tree *part[] = {&self->tree, &self->holds, &self->due};
+	const struct tree *part[] = {&self->tree, &self->plans.entries, &self->done.entries, &self->holds, &self->due};
 	struct buffer item = {0};
 	size_t before = out->size;
 	uint64_t first = 0;
@@ -587,6 +608,11 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	empty_tree(&collection->due);
 	empty_tree(&collection->by_due);
 	empty_tree(&collection->errors);
+	empty_tree(&collection->timed);
+	job_table_empty(&collection->plans, empty_tree);
+	job_table_empty(&collection->done, empty_tree);
+	collection->keep_done = 0;
+	collection->is_keep_done_logged = false;
 	collection->held = (struct hold_counts){0};
 	collection->age = collection->finished = 0;
 	collection->mode = QUEUE_UNGOVERNED;
@@ -617,7 +643,8 @@ static bool may_follow(const struct collection *self, const struct parts *parts)
 {
 	uint64_t count = tree_count(&self->tree);
 
-	if (self->holds.root != NULL || self->due.root != NULL)
+	if (self->holds.root != NULL || self->due.root != NULL || self->plans.entries.root != NULL ||
+		self->done.entries.root != NULL)
 		return false;
 	if (judge(self, parts) != OUTCOME_DONE || (self->kind->single && count > 0))
 		return false;
@@ -651,6 +678,8 @@ static enum error restore_beside(struct collection *self, enum item_form form, s
 		return ERROR_MALFORMED;
 	if (known.size == 8)
 		return expiry_restore(self, key, known);
+	if (known.size > 0 && known.data[0] == JOB_TABLE_TAG)
+		return outcome_restore(self, key, known);
 	if (self->due.root != NULL || (form == ITEMS_OF_BACKUP && hold_has_shared_runs(known)) || hold_restore(self, key, known) != OK)
 		return ERROR_MALFORMED;
 	if (!(self->kind->mask & WITH_PRIORITY) || !hold_takes_out(self, key) || tree_get(&self->tree, key) == NULL)
@@ -697,7 +726,7 @@ struct id collection_hash(const void *self)
 {
 	const struct collection *collection = self;
 	struct buffer all = {0};
-	struct id digest = tree_digest(&collection->tree);
+	struct id digest = outcome_hash(collection, tree_digest(&collection->tree));
 
 	if (collection->holds.root == NULL && collection->due.root == NULL)
 		return digest;
@@ -717,6 +746,7 @@ static uint64_t count(const void *self)
 	const struct collection *collection = self;
 
 	return tree_count(&collection->tree) + tree_count(&collection->holds) + tree_count(&collection->due) +
+		tree_count(&collection->plans.entries) + tree_count(&collection->done.entries) +
 		staging_count(collection->staging);
 }
 
@@ -793,6 +823,7 @@ void collection_check(const struct state *state)
 	else
 		ASSERT(self->order.root == NULL && hold_check(self) == tree_count(&self->holds));
 	expiry_check(self);
+	outcome_check(self);
 }
 
 /* ---- the encoding of commands and queries: [op, argument, ...] in deterministic CBOR ---- */

@@ -115,6 +115,13 @@ bool expiry_is_anchored(const struct collection *self)
 	return self->shape.kind == COLLECTION_PQUEUE && self->age >= PQUEUE_WALL_MIN;
 }
 
+static bool is_queued_again(const struct collection *self, struct bytes key)
+{
+	struct lease lease;
+
+	return hold_find(self, key, &lease) && lease.state == LEASE_QUEUED;
+}
+
 void expiry_forget(struct collection *self, struct bytes key)
 {
 	struct tree_entry *due = self->due.root != NULL ? tree_remove(&self->due, key) : NULL;
@@ -122,6 +129,7 @@ void expiry_forget(struct collection *self, struct bytes key)
 
 	if (due == NULL)
 		return;
+	self->held.retrying -= is_queued_again(self, key);
 	by_due_key(bytes_get_be64(tree_entry_value(due).data), key, &index_key);
 	tree_entry_drop(tree_remove(&self->by_due, buffer_bytes(&index_key)));
 	tree_entry_drop(due);
@@ -138,7 +146,10 @@ static void set_due(struct collection *self, struct bytes key, uint64_t due)
 
 	bytes_put_be64(age, due);
 	by_due_key(due, key, &index_key);
-	tree_entry_drop(tree_put(&self->due, key, bytes_of(age, sizeof age)));
+	struct tree_entry *old = tree_put(&self->due, key, bytes_of(age, sizeof age));
+
+	self->held.retrying += old == NULL && is_queued_again(self, key);
+	tree_entry_drop(old);
 	tree_entry_drop(tree_put(&self->by_due, buffer_bytes(&index_key), bytes_of(NULL, 0)));
 	buffer_fini(&index_key);
 }
@@ -146,6 +157,17 @@ static void set_due(struct collection *self, struct bytes key, uint64_t due)
 void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl)
 {
 	set_due(self, key, FRESH | ttl);
+}
+
+/* Other delays stay fresh until the next commit of time. */
+void expiry_pin(struct collection *self, struct bytes key, uint64_t wall)
+{
+	expiry_forget(self, key);
+	if (!expiry_is_anchored(self)) {
+		expiry_restart(self);
+		self->age = PQUEUE_WALL_MIN;
+	}
+	set_due(self, key, wall);
 }
 
 void expiry_wraps(struct call *call)
@@ -288,6 +310,7 @@ void expiry_restart(struct collection *self)
 	const struct tree_entry *entry;
 
 	self->due = (struct tree){0};
+	self->held.retrying = 0;
 	tree_fini(&self->by_due);
 	while ((entry = tree_next(&cursor)) != NULL) {
 		uint64_t due = bytes_get_be64(tree_entry_value(entry).data);
@@ -383,6 +406,12 @@ static bool propose_elapsed(struct collection *self, msec now, struct buffer *co
 
 /* ---- leases ---- */
 
+/* Returns a tree with the keys of all leases that can expire. */
+static const struct tree *timed_keys(const struct collection *self)
+{
+	return self->shape.kind == COLLECTION_PQUEUE ? &self->timed : &self->holds;
+}
+
 /* Returns whether a shared lease of this key has expired. The next call continues after that holder. */
 static bool next_shared_expired(struct hold_clock *clock, msec now, const struct tree_entry *entry, struct lease *lease)
 {
@@ -407,15 +436,15 @@ static bool next_expired(struct collection *self, msec now, struct bytes *key, s
 
 	if (!lease_expiry->is_scanning && now > lease_expiry->scan_at + PAUSE_MIN)
 		lease_expiry_reset(lease_expiry);
-	while (lease_expiry_scan(lease_expiry, now) && lease_expiry->at < tree_count(&self->holds)) {
-		const struct tree_entry *entry = tree_at(&self->holds, lease_expiry->at);
+	while (lease_expiry_scan(lease_expiry, now) && lease_expiry->at < tree_count(timed_keys(self))) {
+		const struct tree_entry *entry = tree_at(timed_keys(self), lease_expiry->at);
 
 		*key = tree_entry_key(entry);
 		if (next_shared_expired(&self->clock, now, entry, lease))
 			return true;
 		self->clock.shared_at = 0;
 		lease_expiry->at++;
-		if (hold_find(self, *key, lease) && lease->state != LEASE_FAILED && lease->state != LEASE_QUEUED &&
+		if (hold_find(self, *key, lease) &&
 			lease_expiry_check(lease_expiry, now,
 				&(struct lease_expiry_holder){*key, lease->holder, lease->renewals, lease->span}))
 			return true;
@@ -431,9 +460,9 @@ bool hold_due(void *self, msec now, struct buffer *command)
 	struct bytes key;
 	struct lease lease;
 
-	if (propose_elapsed(collection, now, command))
+	if (propose_elapsed(collection, now, command) || outcome_due(collection, now, command))
 		return true;
-	if (collection->holds.root == NULL || !next_expired(collection, now, &key, &lease))
+	if (timed_keys(collection)->root == NULL || !next_expired(collection, now, &key, &lease))
 		return false;
 	lease_release(command, key, &lease);
 	return true;
@@ -442,7 +471,8 @@ bool hold_due(void *self, msec now, struct buffer *command)
 msec hold_due_at(const void *self)
 {
 	const struct collection *collection = self;
-	msec at = collection->holds.root != NULL ? collection->clock.silence.scan_at : MSEC_NEVER;
+	msec at = msec_min(timed_keys(collection)->root != NULL ? collection->clock.silence.scan_at : MSEC_NEVER,
+		outcome_due_at(collection));
 
 	return collection->due.root != NULL ? msec_min(at, pass_at(collection)) : at;
 }

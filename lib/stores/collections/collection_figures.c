@@ -1,9 +1,8 @@
 /*
- * collection_figures.c - counts the content of a collection for reports. The cost is linear in the number of leases of a queue.
+ * collection_figures.c - counts the content of a collection for reports.
  */
 #include "stores/collections/pqueue_internal.h"
 
-#include "core/base/minmax.h"
 #include "stores/collections/lease.h"
 
 void collection_figures(const void *self, struct state_figures *out)
@@ -18,16 +17,9 @@ void collection_figures(const void *self, struct state_figures *out)
 	out->jobs_lost = collection->evictions;
 	out->jobs_finished = collection->mode != QUEUE_UNGOVERNED ? collection->finished : STATE_FIGURE_NONE;
 	out->is_on_hold = collection->mode == QUEUE_ON_HOLD;
-	out->jobs_running = out->jobs_failed = out->jobs_retrying = 0;
-	for (uint64_t at = 0; at < tree_count(&collection->holds); at++) {
-		struct bytes key = tree_entry_key(tree_at(&collection->holds, at));
-		struct lease lease;
-
-		if (tree_get(&collection->tree, key) == NULL || !hold_find(collection, key, &lease))
-			continue;
-		out->jobs_running += lease.state == LEASE_ACTIVE;
-		out->jobs_failed += lease.state == LEASE_FAILED;
-		out->jobs_retrying += pqueue_awaits_retry(collection, key);
-	}
-	out->jobs_delayed = u64_less(out->entries, out->jobs_ready + out->jobs_running + out->jobs_failed);
+	out->jobs_running = control_count(collection, PQUEUE_RUNNING_JOBS);
+	out->jobs_failed = control_count(collection, PQUEUE_FAILED_JOBS);
+	out->jobs_delayed = control_count(collection, PQUEUE_DELAYED_JOBS);
+	out->jobs_retrying = collection->held.retrying + collection->held.of_tag[LEASE_BACKOFF];
+	out->schedules_failed = collection->plans.failures;
 }

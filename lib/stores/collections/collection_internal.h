@@ -11,6 +11,8 @@
 #include "stores/collections/lease_expiry.h"
 #include "core/wire/cbor.h"
 #include "core/work/retry_policy.h"
+#include "stores/outcomes/job_table.h"
+#include "stores/outcomes/outcome_wire.h"
 
 #define PART_BIT(part) (1u << (part))
 #define WITH_PRIORITY PART_BIT(PART_PRIORITY)
@@ -62,6 +64,7 @@ enum queue_mode { QUEUE_UNGOVERNED, QUEUE_GOVERNED, QUEUE_ON_HOLD };
 enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
 struct hold_counts {
 	uint64_t of_tag[HOLD_TAG_SHARED];
+	uint64_t retrying;           /* QUEUED leases whose job has a delay */
 };
 
 /* What the leader has seen of holds, and since when: see collection_expiry.c. */
@@ -72,6 +75,8 @@ struct hold_clock {
 	msec passed_at;              /* from when on time is counted; 0: it is not */
 	bool passes;                 /* what has passed is on its way into the log, since passed_at; */
 	uint64_t passed;             /* then: so many had been carried out before */
+	msec sweep_sent_at;          /* of an outcome_sweep that is not applied yet; 0: none */
+	msec sweeps_done_from;       /* done jobs alone cause no earlier sweep */
 };
 
 struct collection {
@@ -84,6 +89,7 @@ struct collection {
 	struct tree order;           /* pqueue: by priority, then key, without those that are held; others: empty */
 	struct tree holds;           /* key to struct hold: see lease.c; mostly empty */
 	struct hold_counts held;     /* pqueue: derived from `holds` */
+	struct tree timed;           /* pqueue: the keys in `holds` that are ACTIVE or in BACKOFF, and so can expire */
 	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
@@ -95,6 +101,10 @@ struct collection {
 	enum queue_mode mode;        /* pqueue; for these three, see pqueue_control.c */
 	uint64_t finished;
 	struct tree errors;
+	struct job_table plans;      /* pqueue: see pqueue_schedule.c */
+	struct job_table done;       /* pqueue: see pqueue_outcome.c */
+	msec keep_done;              /* the setting in the log; 0: none */
+	bool is_keep_done_logged;
 	struct staging *staging;     /* the restore in progress (staging.h), or NULL */
 	struct hold_clock clock;     /* not part of the content; nor is this: */
 	uint64_t passed;             /* how often time has passed here */
@@ -118,6 +128,8 @@ struct call {
 	uint64_t ttl;                /* or get this TTL in msec; 0: none */
 	msec wall;                   /* set by pqueue_stamp; 0: the command has no stamp */
 	bool is_gated;               /* set by pqueue_gated */
+	struct bytes records;        /* set by outcome_push, which also sets `wall` */
+	struct bytes job_result;     /* set by outcome_finish */
 	bool has_jitter;             /* set by pqueue_jittered */
 	const struct retry_policy *policy;   /* set by pqueue_governed, and complete; NULL: the rules of 0.7 apply */
 };
@@ -182,6 +194,7 @@ struct bytes call_optional(struct cbor *in, bool *present);      /* a byte strin
 
 /* --- for queries --- */
 
+query_function *query_of(const struct kind *kind, uint64_t op);   /* NULL: the kind has no such query */
 void answer_put(struct buffer *answer, const struct result *result);
 void answer_outcome(struct buffer *answer, enum outcome outcome, uint64_t count);
 
@@ -255,6 +268,17 @@ bool gated_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *o
 MUST_CHECK enum error gated_add_item(void *self, struct bytes item);
 struct id gated_hash(const void *self);
 
+/* In pqueue_outcome.c and pqueue_schedule.c. They do nothing for other kinds. */
+command_function *outcome_command(uint64_t op);   /* NULL: not one of enum outcome_op */
+query_function *outcome_query(uint64_t op);       /* likewise */
+bool outcome_due(struct collection *self, msec now, struct buffer *command);   /* these two as in state.h */
+msec outcome_due_at(const struct collection *self);
+struct job_record outcome_stored_record(const struct collection *self, struct bytes key);   /* borrowed; may be unset */
+MUST_CHECK enum error outcome_restore(struct collection *self, struct bytes key, struct bytes stored);
+struct id outcome_hash(const struct collection *self, struct id digest);
+void outcome_check(const struct collection *self);
+void schedule_pin_all(struct collection *self);   /* after expiry_restart, which makes every delay relative */
+
 /* In map_revision.c. The last five are operations of state.h. */
 uint64_t revision_of(const struct collection *self, const struct tree_entry *entry);   /* 0 for NULL */
 uint64_t revision_assign(struct collection *self);   /* for a key that the current command writes; 0: not enabled */
@@ -300,6 +324,7 @@ void expiry_puts(struct call *call);                      /* these three: comple
 void expiry_passes(struct call *call);
 void expiry_wraps(struct call *call);
 void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl);   /* the key must have no TTL yet */
+void expiry_pin(struct collection *self, struct bytes key, uint64_t wall);   /* pqueue: replaces its delay by a due time */
 bool expiry_has(const struct collection *self, struct bytes key);            /* a TTL; pqueue: a delay */
 uint64_t expiry_remaining(const struct collection *self, struct bytes key);   /* msec of it, at least 1; 0: it has none */
 /* Estimates the msec until the key's TTL or delay ends, at least 1. Returns 0 if it has none. Only for queries. */

@@ -12,6 +12,10 @@ bool collection_configure(void *self, const struct store_settings *edit)
 		collection->capacity = edit->capacity;
 		collection->is_capacity_edited = true;
 	}
+	if (store_settings_has(edit, SETTING_KEEP_DONE)) {
+		collection->keep_done = (msec)edit->keep_done;
+		collection->is_keep_done_logged = true;
+	}
 	collection->policy = retry_policy_merge(store_settings_retry_policy(edit), collection->policy);
 	return true;
 }

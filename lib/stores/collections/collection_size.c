@@ -28,13 +28,18 @@ static uint64_t size_of(const struct tree *tree)
 	return tree->weight + tree_count(tree) * (ENTRY_OVERHEAD - TREE_ENTRY_WEIGHT);
 }
 
+static uint64_t size_of_table(const struct job_table *table)
+{
+	return size_of(&table->entries) + size_of(&table->by_time);
+}
+
 uint64_t collection_size(const void *self)
 {
 	const struct collection *collection = self;
 
 	return size_of(&collection->tree) + size_of(&collection->order) + size_of(&collection->holds) +
 		size_of(&collection->due) + size_of(&collection->by_due) + size_of(&collection->errors) +
-		staging_size(collection->staging);
+		size_of_table(&collection->plans) + size_of_table(&collection->done) + staging_size(collection->staging);
 }
 
 uint64_t collection_overhead(const void *self)
@@ -43,7 +48,8 @@ uint64_t collection_overhead(const void *self)
 
 	return tree_waste(&collection->tree) + tree_waste(&collection->order) + tree_waste(&collection->holds) +
 		tree_waste(&collection->due) + tree_waste(&collection->by_due) + tree_waste(&collection->errors) +
-		size_of(&collection->suspects) + collection->waits.capacity;
+		job_table_waste(&collection->plans) + job_table_waste(&collection->done) + tree_waste(&collection->timed) +
+		size_of(&collection->timed) + size_of(&collection->suspects) + collection->waits.capacity;
 }
 
 static const struct tree_entry *replaced_by(const struct estimate *estimate, struct bytes key)
@@ -261,12 +267,23 @@ static bool is_wrapper(uint64_t op)
 uint64_t collection_growth(const void *self, struct bytes command, enum growth_method method)
 {
 	struct estimate estimate = {.self = self, .method = method};
+	uint64_t records = 0; /* bytes */
 
 	for (unsigned depth = 0; depth <= WRAPPERS_MAX; depth++) {
 		uint64_t op = command_open(&estimate.in, command);
 
-		if (!is_wrapper(op))
-			return of_command(&estimate, op, command.size);
+		if (op == OUTCOME_OP_PUSH) {
+			(void)cbor_bytes(&estimate.in);
+			records += cbor_bytes(&estimate.in).size;
+			command = cbor_bytes(&estimate.in);
+			estimate.has_ttl = true; /* a due time, or the index of a done job */
+			continue;
+		}
+		if (!is_wrapper(op)) {
+			uint64_t growth = of_command(&estimate, op, command.size);
+
+			return growth > 0 ? growth + records : 0;
+		}
 		estimate.has_ttl |= cbor_uint(&estimate.in) > 0 && op == HOLD_LIFETIME;
 		command = cbor_bytes(&estimate.in);
 	}

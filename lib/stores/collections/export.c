@@ -11,8 +11,9 @@
 
 enum export_query { EXPORT_STATES = 32, EXPORT_ITEMS };
 
-#define STATE_SIZE 13    /* phase, attempts, left; a state of all zeros is empty instead */
+#define STATE_SIZE 13    /* phase, attempts, left, and then any job record; a state of all zeros is empty instead */
 #define HELD_EXTRAS 2    /* lease_list has a host and attempts after each job */
+#define DELAYED_EXTRAS 5 /* likewise for pqueue_list_delayed */
 
 struct view {
 	const struct state_ops *ops;
@@ -44,12 +45,15 @@ void export_items(struct buffer *out, uint64_t offset)
 
 static void put_state(struct buffer *states, struct entry_state state)
 {
-	uint8_t packed[STATE_SIZE] = {(uint8_t)state.phase};
-	bool is_plain = state.phase == ENTRY_PLAIN && state.attempts == 0 && state.left == 0;
+	struct buffer packed = {0};
 
-	bytes_put_be32(packed + 1, state.attempts);
-	bytes_put_be64(packed + 5, state.left);
-	sequence_put(states, bytes_of(packed, is_plain ? 0 : sizeof packed));
+	if (state.phase != ENTRY_PLAIN || state.attempts > 0 || state.left > 0 || job_record_is_set(&state.record)) {
+		*buffer_extend(&packed, 1) = (uint8_t)state.phase;
+		bytes_put_be32(buffer_extend(&packed, 4), state.attempts);
+		bytes_put_be64(buffer_extend(&packed, 8), state.left);
+		job_record_put(&packed, &state.record);
+	}
+	cbor_put_buffer(states, &packed);
 }
 
 bool export_next_state(struct bytes *rest, struct entry_state *out)
@@ -59,14 +63,15 @@ bool export_next_state(struct bytes *rest, struct entry_state *out)
 	if (rest->size > 0 && !sequence_next(rest, &packed))
 		return false;
 	if (packed.size == 0) {
-		*out = (struct entry_state){ENTRY_PLAIN, 0, 0};
+		*out = (struct entry_state){.phase = ENTRY_PLAIN};
 		return true;
 	}
-	if (packed.size != STATE_SIZE || packed.data[0] > ENTRY_FAILED)
+	if (packed.size < STATE_SIZE || packed.data[0] > ENTRY_DONE)
 		return false;
-	*out = (struct entry_state){(enum entry_phase)packed.data[0], bytes_get_be32(packed.data + 1),
-		bytes_get_be64(packed.data + 5)};
-	return true;
+	*out = (struct entry_state){.phase = (enum entry_phase)packed.data[0],
+		.attempts = bytes_get_be32(packed.data + 1),
+		.left = bytes_get_be64(packed.data + 5)};
+	return job_record_read(bytes_of(packed.data + STATE_SIZE, packed.size - STATE_SIZE), &out->record);
 }
 
 /* ---- entries with their states ---- */
@@ -80,12 +85,15 @@ static struct entry_state state_of(const struct collection *self, struct bytes k
 		state.phase = tree_get(&self->holds, key) != NULL ? ENTRY_LEASED : ENTRY_PLAIN;
 		return state;
 	}
+	state.record = outcome_stored_record(self, key);
+	if (job_record_is_set(&state.record) && !job_record_is_plan(&state.record))
+		return (struct entry_state){ENTRY_DONE, state.record.attempts, 0, state.record};
 	state.phase = state.left > 0 ? ENTRY_DELAYED : ENTRY_PLAIN;
 	if (!hold_find(self, key, &lease) || lease.form == LEASE_REVOKED)
 		return state;   /* a revoked claim belongs to the job that this one replaced */
 	state.attempts = lease.tries - lease.shared;
 	if (lease.state == LEASE_BACKOFF)
-		return (struct entry_state){ENTRY_DELAYED, lease.tries, lease.span};
+		return (struct entry_state){ENTRY_DELAYED, lease.tries, lease.span, state.record};
 	if (lease.state != LEASE_QUEUED)
 		state.phase = lease.state == LEASE_FAILED ? ENTRY_FAILED : ENTRY_LEASED;
 	return state;
@@ -100,8 +108,8 @@ static bool is_list(const struct collection *self, struct bytes query, size_t *e
 	cbor_init_list(&in, query, SIZE_MAX);
 	op = cbor_uint(&in);
 	if (self->shape.kind == COLLECTION_PQUEUE) {
-		*extras = op == PQUEUE_HELD ? HELD_EXTRAS : 0;
-		return op == PQUEUE_LIST || op == PQUEUE_HELD;
+		*extras = op == PQUEUE_DELAYED ? DELAYED_EXTRAS : op == PQUEUE_LIST ? 0 : HELD_EXTRAS;
+		return op == PQUEUE_LIST || op == PQUEUE_HELD || op == PQUEUE_DELAYED || op == OUTCOME_QUERY_DONE;
 	}
 	for (int i = 0; i < 3; i++)
 		cbor_skip(&in);   /* prefix, last key and limit */
@@ -119,9 +127,13 @@ static void add_states(const struct collection *self, size_t extras, struct resu
 	while (walk_next(&walk, &parts)) {
 		for (size_t i = 0; i < extras; i++)
 			(void)sequence_next(&walk.rest, &extra);
-		if (size > 0 && page->value[0].size - walk.rest.size + states->size + 1 + STATE_SIZE > COLLECTION_ENTRY_MAX)
-			break;
+		size_t before = states->size;
+
 		put_state(states, state_of(self, parts.part[PART_KEY]));
+		if (size > 0 && page->value[0].size - walk.rest.size + states->size > COLLECTION_ENTRY_MAX) {
+			states->size = before;
+			break;
+		}
 		size = page->value[0].size - walk.rest.size;
 	}
 	page->count |= size < page->value[0].size;
@@ -143,7 +155,8 @@ static enum error read_states(struct view *view, struct cbor *in, struct buffer 
 		error = result_decode(buffer_bytes(&listed), &page);
 	if (error == OK) {
 		ASSERT(page.values == 1);
-		if (view->frozen->holds.root != NULL || view->frozen->due.root != NULL)
+		if (view->frozen->holds.root != NULL || view->frozen->due.root != NULL ||
+			view->frozen->plans.entries.root != NULL || view->frozen->done.entries.root != NULL)
 			add_states(view->frozen, extras, &page, &states);
 		page.value[page.values++] = buffer_bytes(&states);
 		/* The largest entry leaves no room for its state in COLLECTION_ANSWER_MAX. */
@@ -160,7 +173,7 @@ static bool is_lookup(const struct collection *self, uint64_t op)
 {
 	static_assert(KEYED_GET == (int)VEC_GET && KEYED_GET == (int)PQUEUE_GET, "all kinds number their get alike");
 	return (op == KEYED_GET && !self->kind->single) || (op == KEYED_REVISION && self->kind == &map_kind) ||
-		(op == PQUEUE_STATUS && self->kind == &pqueue_kind);
+		((op == PQUEUE_STATUS || op == OUTCOME_QUERY_JOB) && self->kind == &pqueue_kind);
 }
 
 static bool look_up(const struct collection *self, struct bytes query, struct buffer *result)
@@ -171,7 +184,7 @@ static bool look_up(const struct collection *self, struct bytes query, struct bu
 	if (!is_lookup(self, op))
 		return false;
 	buffer_clear(result);
-	self->kind->queries[op](self, &in, result);
+	query_of(self->kind, op)(self, &in, result);
 	return cbor_end(&in) == OK;
 }
 

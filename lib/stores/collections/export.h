@@ -8,12 +8,14 @@
 #define COLLECTIONS_EXPORT_H
 
 #include "stores/collections/collection.h"
+#include "stores/outcomes/job_record.h"
 
 enum entry_phase {
 	ENTRY_PLAIN,     /* pqueue: ready */
 	ENTRY_LEASED,    /* map, set: it lasts as long as a process. pqueue: running */
 	ENTRY_DELAYED,   /* pqueue: delayed, or in a backoff */
-	ENTRY_FAILED     /* pqueue */
+	ENTRY_FAILED,    /* pqueue, as is the next */
+	ENTRY_DONE
 };
 
 /* What a store records about an entry besides its parts. All zero: nothing. */
@@ -21,12 +23,13 @@ struct entry_state {
 	enum entry_phase phase;
 	uint32_t attempts;   /* pqueue: those that have started */
 	uint64_t left;       /* msec until a key expires or a delayed job is ready; 0: no TTL or delay */
+	struct job_record record;   /* pqueue: of a done job, or of one with a plan */
 };
 
 /*
- * Wraps a query that lists whole entries of a map, set or pqueue, including lease_list. The result has a second value: a
+ * Wraps a query that lists whole entries of a map, set or pqueue, including jobs in any state. The result has a second value: a
  * sequence (sequence.h) with one state per entry, or nothing if no entry has a state. The page may be shorter than without the
- * wrapper. The snapshot of a pqueue is kept after the last page, because a queue has three lists.
+ * wrapper. The snapshot of a pqueue is kept after the last page, because a queue has several lists.
  */
 void export_with_states(struct buffer *out, struct bytes list);
 /* Takes the next state from that second value. Returns false if it is malformed. */

@@ -232,19 +232,35 @@ bool hold_find(const struct collection *self, struct bytes key, struct lease *ou
 	return entry != NULL && hold_unpack(tree_entry_value(entry), out);
 }
 
-/* packed: a value that enters `holds`. */
-static void count_hold(struct collection *self, struct bytes packed)
+static bool can_expire(uint8_t tag)
 {
-	if (self->shape.kind == COLLECTION_PQUEUE)
-		self->held.of_tag[packed.data[0]]++;
+	return tag != LEASE_FAILED && tag != LEASE_QUEUED;
 }
 
-/* entry: one that has left `holds`, or NULL. */
-static void drop_hold(struct collection *self, struct tree_entry *entry)
+/* Updates what a queue derives from `holds`. before, after: the key's value there, or empty. */
+static void index_hold(struct collection *self, struct bytes key, struct bytes before, struct bytes after)
 {
-	if (entry != NULL && self->shape.kind == COLLECTION_PQUEUE)
-		self->held.of_tag[tree_entry_value(entry).data[0]]--;
-	tree_entry_drop(entry);
+	bool was_timed = before.size > 0 && can_expire(before.data[0]), is_timed = after.size > 0 && can_expire(after.data[0]);
+
+	if (self->shape.kind != COLLECTION_PQUEUE)
+		return;
+	if (before.size > 0) {
+		self->held.of_tag[before.data[0]]--;
+		self->held.retrying -= before.data[0] == LEASE_QUEUED && expiry_has(self, key);
+	}
+	if (after.size > 0) {
+		self->held.of_tag[after.data[0]]++;
+		self->held.retrying += after.data[0] == LEASE_QUEUED && expiry_has(self, key);
+	}
+	if (was_timed != is_timed)
+		tree_entry_drop(is_timed ? tree_put(&self->timed, key, bytes_of(NULL, 0)) : tree_remove(&self->timed, key));
+}
+
+/* old: the entry that has left `holds`, or NULL; it is dropped. */
+static void replace_hold(struct collection *self, struct bytes key, struct tree_entry *old, struct bytes packed)
+{
+	index_hold(self, key, old != NULL ? tree_entry_value(old) : bytes_of(NULL, 0), packed);
+	tree_entry_drop(old);
 }
 
 void hold_set(struct collection *self, struct bytes key, const struct lease *lease)
@@ -252,15 +268,14 @@ void hold_set(struct collection *self, struct bytes key, const struct lease *lea
 	struct buffer packed = {0};
 
 	pack(lease, &packed);
-	count_hold(self, buffer_bytes(&packed));
-	drop_hold(self, tree_put(&self->holds, key, buffer_bytes(&packed)));
+	replace_hold(self, key, tree_put(&self->holds, key, buffer_bytes(&packed)), buffer_bytes(&packed));
 	buffer_fini(&packed);
 }
 
 void hold_remove(struct collection *self, struct bytes key)
 {
 	if (self->holds.root != NULL)
-		drop_hold(self, tree_remove(&self->holds, key));
+		replace_hold(self, key, tree_remove(&self->holds, key), bytes_of(NULL, 0));
 }
 
 void hold_forget(struct collection *self, struct bytes key)
@@ -289,6 +304,7 @@ void hold_clear(struct collection *self)
 	struct lease lease;
 
 	tree_fini(&self->holds);
+	tree_fini(&self->timed);
 	self->held = (struct hold_counts){0};
 	while ((entry = tree_next(&cursor)) != NULL) {
 		if (!hold_unpack(tree_entry_value(entry), &lease) || lease.form == LEASE_SINGLE)
@@ -329,7 +345,7 @@ enum error hold_restore(struct collection *self, struct bytes key, struct bytes 
 		return ERROR_MALFORMED;
 	if (count > 0 && bytes_compare(tree_entry_key(tree_at(&self->holds, count - 1)), key) >= 0)
 		return ERROR_MALFORMED;
-	count_hold(self, packed);
+	index_hold(self, key, bytes_of(NULL, 0), packed);
 	tree_insert_at(&self->holds, count, key, packed);
 	return OK;
 }
@@ -347,9 +363,15 @@ uint64_t hold_check(const struct collection *self)
 	while ((entry = tree_next(&cursor)) != NULL) {
 		ASSERT(is_valid(self, tree_entry_key(entry), tree_entry_value(entry)));
 		out += tree_entry_value(entry).data[0] != LEASE_QUEUED && tree_get(&self->tree, tree_entry_key(entry)) != NULL;
-		if (self->shape.kind == COLLECTION_PQUEUE)
-			held.of_tag[tree_entry_value(entry).data[0]]++;
+		if (self->shape.kind != COLLECTION_PQUEUE)
+			continue;
+		uint8_t tag = tree_entry_value(entry).data[0];
+
+		held.of_tag[tag]++;
+		held.retrying += tag == LEASE_QUEUED && expiry_has(self, tree_entry_key(entry));
+		ASSERT(can_expire(tag) == (tree_get(&self->timed, tree_entry_key(entry)) != NULL));
 	}
+	ASSERT(tree_count(&self->timed) == pqueue_running(self) + held.of_tag[LEASE_BACKOFF]);
 	ASSERT(memcmp(&held, &self->held, sizeof held) == 0);
 	for (cursor = tree_seek(&self->due, 0); self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL;)
 		out += !hold_find(self, tree_entry_key(entry), &lease) || lease.state == LEASE_QUEUED;

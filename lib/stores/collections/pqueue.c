@@ -143,6 +143,7 @@ static bool set_state(struct collection *self, struct bytes key, const struct pq
 		hold_remove(self, key);
 	if (state == NULL)
 		return !hold_takes_out(self, key);
+	schedule_on_push(self, key);
 	expiry_forget(self, key);
 	if (state->delay > 0)
 		expiry_begin(self, key, state->delay);
@@ -165,6 +166,7 @@ static struct tree_entry *put(struct call *call, const struct parts *parts, cons
 	pqueue_pack(parts, &packed);
 	old = tree_put(&call->self->tree, parts->part[PART_KEY], buffer_bytes(&packed));
 	buffer_fini(&packed);
+	tree_entry_drop(job_table_remove(&call->self->done, parts->part[PART_KEY]));
 	if (old != NULL && !was_out) {
 		struct parts before = pqueue_parts(old);
 
@@ -179,8 +181,7 @@ static struct tree_entry *put(struct call *call, const struct parts *parts, cons
 	return old;
 }
 
-/* Removes an entry and returns it; the caller must drop it. NULL: there was none. */
-static struct tree_entry *take(struct call *call, struct bytes key)
+struct tree_entry *pqueue_take(struct call *call, struct bytes key)
 {
 	bool was_out = hold_takes_out(call->self, key);
 	struct tree_entry *old = tree_remove(&call->self->tree, key);
@@ -193,6 +194,7 @@ static struct tree_entry *take(struct call *call, struct bytes key)
 		hold_forget(call->self, parts.part[PART_KEY]);
 	expiry_forget(call->self, parts.part[PART_KEY]);
 	suspect_forget(call->self, parts.part[PART_KEY]);
+	schedule_forget(call->self, parts.part[PART_KEY]);
 	control_set_error(call->self, parts.part[PART_KEY], bytes_of(NULL, 0));
 	if (!was_out)
 		pqueue_leave(call->self, &parts);
@@ -245,7 +247,7 @@ enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const 
 	if (is_lowest || room == QUEUE_IS_OVERFULL)
 		return PUSHED_NOT;
 	self->evictions += call->is_gated;
-	*out = take(call, tree_entry_key(pqueue_at(self, 0)));
+	*out = pqueue_take(call, tree_entry_key(pqueue_at(self, 0)));
 	tree_entry_drop(put(call, parts, state));
 	return PUSHED_NEW;
 }
@@ -414,7 +416,7 @@ static void compare_and_swap(struct call *call)
 	} else if (has_replacement) {
 		update(call, &parts);
 	} else {
-		tree_entry_drop(take(call, key));
+		tree_entry_drop(pqueue_take(call, key));
 		call_outcome(call, OUTCOME_DONE, 1);
 	}
 }
@@ -427,7 +429,7 @@ static void remove_key(struct call *call)
 
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
 		return;
-	old = take(call, parts.part[PART_KEY]);
+	old = pqueue_take(call, parts.part[PART_KEY]);
 	if (old != NULL) {
 		result = pqueue_found(old, 1);
 		call_answer(call, &result);
@@ -437,9 +439,20 @@ static void remove_key(struct call *call)
 	tree_entry_drop(old);
 }
 
+static struct tree_entry *take_in_any_state(struct call *call, struct bytes key)
+{
+	struct tree_entry *done = job_table_remove(&call->self->done, key);
+	const struct parts parts = parts_of_key(key);
+
+	if (done == NULL)
+		return pqueue_take(call, key);
+	call_changed(call, CHANGE_DELETED, &parts);
+	return done;
+}
+
 static void remove_many(struct call *call)
 {
-	call_remove_many(call, take);
+	call_remove_many(call, take_in_any_state);
 }
 
 /* [bound, priority or null, bound, priority or null]; unbounded if the priority is null. */
@@ -458,12 +471,12 @@ static void remove_range(struct call *call)
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &low) || !call_accepts(call, &high))
 		return;
 	pqueue_range_ranks(call->self, &range, &from, &to);
-	if (count > 0 && from == 0 && to == count) {
+	if (count > 0 && from == 0 && to == count && call->self->done.entries.root == NULL) {
 		call_clear(call);
 		return;
 	}
 	for (uint64_t i = from; i < to; i++)
-		tree_entry_drop(take(call, tree_entry_key(pqueue_at(call->self, from))));
+		tree_entry_drop(pqueue_take(call, tree_entry_key(pqueue_at(call->self, from))));
 	call_outcome(call, to > from ? OUTCOME_DONE : OUTCOME_NOTHING, to - from);
 }
 
@@ -486,7 +499,10 @@ static void take_end(struct call *call, bool highest)
 	}
 	call_answer(call, &result);
 	control_count_finished(call->self);
-	old = take(call, result.value[1]);
+	if (schedule_on_done(call, result.value[1], 1))
+		return;
+	old = pqueue_take(call, result.value[1]);
+	done_keep(call, old, 1);
 	tree_entry_drop(old);
 }
 
@@ -521,6 +537,8 @@ command_function *pqueue_job_command(uint64_t op)
 		pqueue_fails_with, pqueue_retries_now, control_pauses, control_resumes, pqueue_claims_more, pqueue_settles};
 	static command_function *const later_commands[] = {pqueue_exchanges, control_jitters, pqueue_amends, pqueue_ends_leases};
 
+	if (op >= OUTCOME_OP_PUSH)
+		return outcome_command(op);
 	if (op >= JOB_EXCHANGE && op <= JOB_END_LEASES)
 		return later_commands[op - JOB_EXCHANGE];
 	return op >= JOB_STAMP && op <= JOB_SETTLE ? job_commands[op - JOB_STAMP] : NULL;

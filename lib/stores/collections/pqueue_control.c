@@ -384,10 +384,10 @@ void control_query_pause(const struct collection *self, struct cbor *in, struct 
 static uint64_t count_running(const struct collection *self)
 {
 	uint64_t revoked = self->held.of_tag[HOLD_TAG_REVOKED], count = pqueue_running(self);
-	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+	struct tree_cursor cursor = tree_seek(&self->timed, 0);
 
 	for (const struct tree_entry *entry; revoked > 0 && (entry = tree_next(&cursor)) != NULL;) {
-		if (tree_entry_value(entry).data[0] != HOLD_TAG_REVOKED)
+		if (tree_entry_value(tree_get(&self->holds, tree_entry_key(entry))).data[0] != HOLD_TAG_REVOKED)
 			continue;
 		revoked--;
 		count -= tree_get(&self->tree, tree_entry_key(entry)) == NULL || expiry_has(self, tree_entry_key(entry));
@@ -395,10 +395,12 @@ static uint64_t count_running(const struct collection *self)
 	return count;
 }
 
-static uint64_t count_selected(const struct collection *self, enum pqueue_selection selection)
+uint64_t control_count(const struct collection *self, enum pqueue_selection selection)
 {
 	uint64_t failed = self->held.of_tag[LEASE_FAILED], taken = tree_count(&self->tree) - tree_count(&self->order) - failed;
 
+	if (selection == PQUEUE_DONE_JOBS)
+		return tree_count(&self->done.entries);
 	if (selection == PQUEUE_FAILED_JOBS)
 		return failed;
 	if (selection == PQUEUE_RUNNING_JOBS)
@@ -409,12 +411,12 @@ static uint64_t count_selected(const struct collection *self, enum pqueue_select
 /* The count of the result stays 0, because any other would keep a snapshot open for a next page. */
 void control_query_count(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
-	enum pqueue_selection selection = (enum pqueue_selection)cbor_uint_up_to(in, PQUEUE_FAILED_JOBS);
+	enum pqueue_selection selection = (enum pqueue_selection)cbor_uint_up_to(in, PQUEUE_DONE_JOBS);
 	uint8_t count[TYPE_NUMBER_SIZE];
 
 	if (cbor_end(in) != OK)
 		return;
-	type_put_u64(count_selected(self, selection), count);
+	type_put_u64(control_count(self, selection), count);
 	answer_put(answer, &(struct result){.outcome = OUTCOME_DONE, .value = {bytes_of(count, sizeof count)}, .values = 1});
 }
 
@@ -453,18 +455,27 @@ static enum pqueue_phase phase_of(const struct collection *self, struct bytes ke
 	return lease.state == LEASE_ACTIVE ? PQUEUE_IS_RUNNING : PQUEUE_IS_READY;
 }
 
-void control_query_status(const struct collection *self, struct cbor *in, struct buffer *answer)
+struct result control_status(const struct collection *self, struct bytes key)
 {
-	struct bytes key = cbor_bytes(in);
-	struct result result = {.outcome = OUTCOME_NOTHING};
-
-	if (cbor_end(in) != OK)
-		return;
 	const struct tree_entry *entry = tree_get(&self->tree, key);
+	struct parts done;
 
 	if (entry != NULL)
-		result = pqueue_found(entry, expiry_wall(self, key) << PHASE_BITS | phase_of(self, key));
-	answer_put(answer, &result);
+		return pqueue_found(entry, expiry_wall(self, key) << PHASE_BITS | phase_of(self, key));
+	if (!done_find(self, key, &done))
+		return (struct result){.outcome = OUTCOME_NOTHING};
+	return (struct result){.outcome = OUTCOME_DONE,
+		.count = PQUEUE_IS_DONE,
+		.value = {done.part[PART_PRIORITY], key, done.part[PART_VALUE]},
+		.values = PARTS};
+}
+
+void control_query_status(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	const struct result result = control_status(self, cbor_bytes(in));
+
+	if (cbor_end(in) == OK)
+		answer_put(answer, &result);
 }
 
 /* ---- snapshots ---- */

@@ -119,14 +119,14 @@ void pqueue_get_pause(struct buffer *out);
 
 /* ---- the state of jobs ---- */
 
-enum pqueue_phase { PQUEUE_IS_READY, PQUEUE_IS_RUNNING, PQUEUE_IS_DELAYED, PQUEUE_HAS_FAILED, PQUEUE_PHASES };
+enum pqueue_phase { PQUEUE_IS_READY, PQUEUE_IS_RUNNING, PQUEUE_IS_DELAYED, PQUEUE_HAS_FAILED, PQUEUE_IS_DONE, PQUEUE_PHASES };
 
 struct pqueue_status {
 	enum pqueue_phase phase;
 	msec ready_at; /* of a delayed job, since 1970; 0: unknown */
 };
 
-/* A query like pqueue_get, whose result also has the status. */
+/* A query like pqueue_get, whose result also has the status. It also finds a done job. */
 void pqueue_get_status(struct buffer *out, struct bytes key);
 bool pqueue_status_read(const struct result *result, struct pqueue_status *out); /* false: it is malformed */
 /* A query like lease_list_failures, with a seventh item: the error text of the last attempt, which may be empty. */
@@ -139,7 +139,7 @@ void pqueue_get_idle_reason(struct buffer *out);
 enum idle_reason pqueue_idle_reason_read(struct bytes answer); /* IDLE_UNKNOWN if it is malformed */
 
 /* The taken jobs are the running and the delayed ones. */
-enum pqueue_selection { PQUEUE_TAKEN_JOBS, PQUEUE_RUNNING_JOBS, PQUEUE_DELAYED_JOBS, PQUEUE_FAILED_JOBS };
+enum pqueue_selection { PQUEUE_TAKEN_JOBS, PQUEUE_RUNNING_JOBS, PQUEUE_DELAYED_JOBS, PQUEUE_FAILED_JOBS, PQUEUE_DONE_JOBS };
 
 /* A query. DONE with one value: the number of these jobs as a u64. */
 void pqueue_count(struct buffer *out, enum pqueue_selection selection);

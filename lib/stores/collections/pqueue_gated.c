@@ -103,6 +103,8 @@ enum error gated_prepare(const void *self, const struct state_proposer *proposer
 	struct cbor in;
 	uint64_t op = command_open(&in, command);
 
+	if (error == OK)
+		error = outcome_prepare(queue, proposer->now, command, out);
 	if (error != OK)
 		return error;
 	if (rule == WORKER_WITHHELD) {

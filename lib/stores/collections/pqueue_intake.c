@@ -111,8 +111,11 @@ static bool offer(struct call *call, struct pqueue_intake *intake, const struct 
 	const struct tree_entry *present = intake->conditions != 0 ? tree_get(&self->tree, parts->part[PART_KEY]) : NULL;
 	struct tree_entry *old;
 	enum pushed pushed;
+	const struct job_record record = outcome_next_record(call);
+	struct parts done;
 
-	if (present && (intake->conditions & PQUEUE_IF_ABSENT)) {
+	if (((intake->conditions & PQUEUE_IF_ABSENT) && (present || done_find(self, parts->part[PART_KEY], &done))) ||
+		schedule_is_same(self, parts, &record)) {
 		intake->report.skipped++;
 		return false;
 	}
@@ -121,9 +124,15 @@ static bool offer(struct call *call, struct pqueue_intake *intake, const struct 
 		intake->report.differing++;
 		return false;
 	}
+	if (job_record_is_set(&record) && !job_record_is_plan(&record)) {
+		done_load(call, parts, &record);
+		intake->report.stored++;
+		return true;
+	}
 	if (is_full && !present && (intake->conditions & PQUEUE_NO_EVICT))
 		return false;
-	pushed = pqueue_push_one(call, parts, state, &old);
+	pushed = job_record_is_plan(&record) ? schedule_push(call, parts, *state, record, &old)
+					     : pqueue_push_one(call, parts, state, &old);
 	if (pushed == PUSHED_NEW && old != NULL && intake->report.evicted++ < PQUEUE_NAMED_MAX)
 		put_name(&intake->names, tree_entry_key(old));
 	tree_entry_drop(old);

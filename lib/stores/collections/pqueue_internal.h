@@ -6,6 +6,7 @@
 
 #include "stores/collections/collection_internal.h"
 #include "stores/collections/pqueue_wire.h"
+#include "stores/collections/pqueue_control.h"
 
 extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];          /* pqueue_lease.c */
 void pqueue_pushes_jobs(struct call *call);                                            /* the complete command */
@@ -31,6 +32,7 @@ uint64_t suspect_flag(const struct collection *self, struct bytes key, const str
 /* pqueue_control.c */
 command_function control_governs, control_jitters, control_pauses, control_resumes;
 query_function control_query_status, control_query_pause, control_query_count, control_query_idle;
+struct result control_status(const struct collection *self, struct bytes key);   /* of pqueue_get_status; borrowed */
 void control_begin(struct collection *self);                              /* ends QUEUE_UNGOVERNED */
 struct retry_policy control_own_policy(const struct collection *self);    /* of this member; a default is unset */
 struct retry_policy control_policy(const struct collection *self, struct retry_policy fallback);   /* in force, and complete */
@@ -40,6 +42,7 @@ uint64_t control_terms(const struct retry_policy *policy, const struct lease *le
 struct work_failure control_read_failure(struct cbor *in);                /* the last arguments of pqueue_fail_with */
 void control_put_claimed(struct buffer *jobs, const struct parts *parts, uint64_t attempt, uint64_t token);
 bool control_next_lease(struct bytes *rest, struct bytes *key, struct id *holder);       /* false: *rest is unchanged */
+uint64_t control_count(const struct collection *self, enum pqueue_selection selection);
 uint64_t control_available(const struct collection *self);                /* the ready jobs, but 0 during a pause */
 void control_count_finished(struct collection *self);
 void control_set_error(struct collection *self, struct bytes key, struct bytes error);   /* empty: removes it */
@@ -50,6 +53,15 @@ uint64_t control_count_items(const struct collection *self);
 void control_put_item(const struct collection *self, uint64_t rank, struct buffer *item);
 MUST_CHECK enum error control_add_item(struct collection *self, struct cbor *in);
 struct id control_hash(const struct collection *self, struct id digest);
+
+/* pqueue_outcome.c */
+void done_keep(struct call *call, const struct tree_entry *entry, uint32_t attempts);   /* entry: it has left `tree` */
+void done_load(struct call *call, const struct parts *parts, const struct job_record *record);   /* replaces any job */
+bool done_find(const struct collection *self, struct bytes key, struct parts *out);     /* borrowed */
+struct job_record outcome_next_record(struct call *call);                               /* for the next job of a push */
+/* If the job's last attempt has failed, and no other one runs, sets the ending of *out. */
+void outcome_describe_failure(const struct collection *self, struct bytes key, struct job_record *out);
+MUST_CHECK enum error outcome_prepare(const struct collection *self, msec now, struct bytes command, struct buffer *out);
 
 /* pqueue_waits.c */
 uint32_t waits_add(struct collection *self);   /* a job is ready now; returns the argument for waits_remove */
@@ -73,6 +85,21 @@ enum pushed { PUSHED_NEW, PUSHED_OVER, PUSHED_NOT };
  */
 enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const struct pqueue_job_state *state,
 	struct tree_entry **out);
+
+/* Removes a job that is not done. Returns its entry, which the caller must drop, or NULL. */
+struct tree_entry *pqueue_take(struct call *call, struct bytes key);
+
+/* pqueue_schedule.c. No key may borrow from `plans`. Those that return a bool, except the first, return whether they applied. */
+bool schedule_is_same(const struct collection *self, const struct parts *parts, const struct job_record *wanted);
+enum pushed schedule_push(struct call *call, const struct parts *parts, struct pqueue_job_state state, struct job_record plan,
+	struct tree_entry **out);                                        /* like pqueue_push_one */
+void schedule_on_push(struct collection *self, struct bytes key);    /* a repeating job gets an extra run */
+void schedule_forget(struct collection *self, struct bytes key);
+bool schedule_on_done(struct call *call, struct bytes key, uint32_t attempts);
+/* An attempt has ended without success. failure: NULL if its lease has expired or was released. */
+bool schedule_on_failure(struct call *call, struct bytes key, const struct lease *lease, const struct work_failure *failure);
+bool schedule_on_due(struct call *call, struct bytes key);           /* the job's delay has ended */
+void schedule_begin_period(struct call *call, struct bytes key, msec now);   /* now: since 1970, and at least next_at */
 
 /* The result DONE with all parts of an entry; borrowed. */
 struct result pqueue_found(const struct tree_entry *entry, uint64_t count);

@@ -248,12 +248,20 @@ void pqueue_claims_more(struct call *call)
 static void finish(struct call *call, struct bytes key, const struct id *holder)
 {
 	struct parts parts = parts_of_key(key);
+	struct lease lease = {.tries = 0};
 
-	hold_forget(call->self, key);
-	suspect_forget(call->self, key);
+	(void)hold_find(call->self, key, &lease);
 	workers_note(call->self, holder);
 	control_count_finished(call->self);
-	tree_entry_drop(tree_remove(&call->self->tree, key));
+	if (!schedule_on_done(call, key, lease.tries)) {
+		struct tree_entry *old = tree_remove(&call->self->tree, key);
+
+		hold_forget(call->self, key);
+		suspect_forget(call->self, key);
+		schedule_forget(call->self, key);
+		done_keep(call, old, lease.tries);
+		tree_entry_drop(old);
+	}
 	call_changed(call, CHANGE_DONE, &parts);
 }
 
@@ -292,6 +300,8 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 		hold_forget(call->self, key);
 		return;
 	}
+	if (schedule_on_failure(call, key, lease, NULL))
+		return;
 	parts = pqueue_parts(entry);
 	if (lease->form == LEASE_REVOKED) {
 		lease->tries = 0; /* a changed job is a new job */
@@ -342,6 +352,8 @@ static void fail_job(struct call *call, struct bytes key, struct lease *lease, c
 			has_jitter ? attempt_jitter(decision.delay, bytes_get_be64(id_hash(key).byte), lease->tries)
 				   : decision.delay);
 	}
+	if (schedule_on_failure(call, key, lease, failure))
+		return;
 	requeue(call, key, lease, 0, failure->status);
 	if (control_may_have_error(call->self, key))
 		control_set_error(call->self, key, failure->error);
@@ -351,6 +363,8 @@ void pqueue_delay_ends(struct call *call, struct bytes key)
 {
 	struct parts parts = pqueue_parts(tree_get(&call->self->tree, key));
 
+	if (schedule_on_due(call, key))
+		return;
 	expiry_forget(call->self, key);
 	control_set_error(call->self, key, bytes_of(NULL, 0));
 	enter_if_ready(call, &parts);
@@ -808,7 +822,7 @@ void pqueue_query_delayed(const struct collection *self, struct cbor *in, struct
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
 	struct id holder = cbor_id(in);
-	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+	struct tree_cursor cursor = tree_seek(&self->timed, 0);
 	const struct retry_policy policy = control_policy(self, control_own_policy(self));
 	struct result result = {.outcome = OUTCOME_NOTHING};
 	const struct tree_entry *entry;

@@ -44,7 +44,8 @@ static void advance(struct staging_upload *upload, struct bytes part)
 
 void staging_begin(struct buffer *out, const struct staging_upload *upload)
 {
-	command_with_bytes(out, STAGING_BEGIN, bytes_of(upload->id.byte, ID_SIZE));
+	command_with_bytes(out, upload->has_records ? (unsigned)OUTCOME_OP_BEGIN_RESTORE : STAGING_BEGIN,
+		bytes_of(upload->id.byte, ID_SIZE));
 }
 
 void staging_part(struct buffer *out, struct staging_upload *upload, struct bytes part)
@@ -125,6 +126,8 @@ static void empty_hidden(struct collection *self)
 	tree_discard(&hidden->due, &self->tree);
 	tree_discard(&hidden->by_due, &self->tree);
 	tree_discard(&hidden->errors, &self->tree);
+	job_table_discard(&hidden->plans, &self->tree);
+	job_table_discard(&hidden->done, &self->tree);
 	self->staging->hidden.ops->clear(hidden);
 }
 
@@ -241,6 +244,7 @@ static void replace_content(struct collection *self)
 
 	end_leases(hidden);
 	expiry_restart(hidden);
+	schedule_pin_all(hidden);
 	*self = *hidden;
 	self->capacity = old.capacity;
 	self->is_capacity_edited = old.is_capacity_edited;
@@ -248,6 +252,8 @@ static void replace_content(struct collection *self)
 	self->serial = old.serial;
 	self->evictions = old.evictions;
 	self->policy = old.policy;
+	self->keep_done = old.keep_done;
+	self->is_keep_done_logged = old.is_keep_done_logged;
 	self->mode = old.mode;
 	self->finished = old.finished;
 	self->staging = staging;
@@ -395,7 +401,7 @@ bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer 
 enum error staging_add_item(void *self, struct bytes item)
 {
 	struct collection *collection = self;
-	struct staging_upload received;
+	struct staging_upload received = {.parts = 0};
 	struct bytes carry;
 	bool is_committed;
 	enum error error;
@@ -488,6 +494,8 @@ void staging_repack(void *self)
 	tree_repack(&collection->due);
 	tree_repack(&collection->by_due);
 	tree_repack(&collection->errors);
+	job_table_repack(&collection->plans);
+	job_table_repack(&collection->done);
 }
 
 bool staging_defragment(void *self)
@@ -496,5 +504,7 @@ bool staging_defragment(void *self)
 
 	return tree_defragment(&collection->tree) || tree_defragment(&collection->order) ||
 		tree_defragment(&collection->holds) || tree_defragment(&collection->due) ||
-		tree_defragment(&collection->by_due) || tree_defragment(&collection->errors);
+		tree_defragment(&collection->by_due) || tree_defragment(&collection->errors) ||
+		tree_defragment(&collection->timed) || job_table_defragment(&collection->plans) ||
+		job_table_defragment(&collection->done);
 }

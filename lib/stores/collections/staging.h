@@ -26,6 +26,7 @@
 struct staging_upload {
 	struct id id;
 	uint64_t parts;   /* built so far */
+	bool has_records; /* set it if an item has a job record (outcomes/job_table.h); BEGIN then needs SKILL_V0_9 */
 	struct id digest; /* of those parts */
 };
 

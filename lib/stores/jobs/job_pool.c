@@ -11,6 +11,7 @@
 #include "core/base/minmax.h"
 #include "core/work/attempt_rule.h"
 #include "stores/collections/pqueue_workers.h"
+#include "stores/outcomes/outcome_wire.h"
 
 #define START_PAUSE 1000   /* msec without a claim after a command could not be started */
 #define YIELD_PAUSE 500    /* the same after a claim has yielded */
@@ -37,6 +38,7 @@ void job_pool_fini(struct job_pool *pool)
 		for (unsigned part = 0; part < PARTS; part++)
 			buffer_fini(&pool->slot[i].part[part]);
 		buffer_fini(&pool->slot[i].error);
+		buffer_fini(&pool->slot[i].result);
 	}
 	memory_free(pool->slot);
 }
@@ -186,8 +188,13 @@ static enum job_request request_jobs(struct job_pool *pool, msec now, struct job
 
 static enum job_request acknowledge(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
 {
-	if (!job_pool_joins_exchange(pool, slot))
-		lease_end(out, buffer_bytes(&slot->part[PART_KEY]), &slot->holder);
+	const struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
+
+	if (slot->result.size > 0)
+		outcome_finish(out,
+			&(struct job_finish){.key = key, .holder = slot->holder, .result = buffer_bytes(&slot->result)});
+	else if (!job_pool_joins_exchange(pool, slot))
+		lease_end(out, key, &slot->holder);
 	else if (now < job_pool_next_claim_at(pool))
 		job_pool_put_exchange(pool, now, NULL, out);
 	else
@@ -582,6 +589,7 @@ void job_pool_run(struct job_pool *pool, msec now, struct job_slot *slot)
 	pool->breaker.failed_at = now;   /* the next pause starts now, so that a long job does not block the other slots */
 	pool->idle_at = pool->unused_at = MSEC_NEVER;
 	slot->state = JOB_RUNNING;
+	buffer_clear(&slot->result);
 	slot->timeout_at = pool->options.timeout > 0 ? msec_after(now, pool->options.timeout) : MSEC_NEVER;
 	if (++pool->started == pool->options.jobs_max)
 		job_pool_drain(pool);
@@ -627,6 +635,17 @@ static void store_failure(struct job_slot *slot, const struct work_failure *fail
 	slot->failure = slot->backoff > 0 ? *failure : WORK_FAILURE(failure->status);
 	buffer_assign(&slot->error, work_error_cut(slot->failure.error));
 	slot->failure.error = buffer_bytes(&slot->error);
+}
+
+size_t job_result_max(const struct job_slot *slot)
+{
+	return outcome_result_max(slot->part[PART_PRIORITY].size + slot->part[PART_KEY].size + slot->part[PART_VALUE].size);
+}
+
+void job_set_result(struct job_slot *slot, struct bytes result)
+{
+	ASSERT(slot->state == JOB_RUNNING && result.size <= job_result_max(slot));
+	buffer_assign(&slot->result, result);
 }
 
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how,

@@ -70,6 +70,7 @@ struct job_slot {      /* the driver may read every field */
 	uint32_t backoff; /* from WAITING on: the queue's msec after a failure; 0: it has only the commands of 0.7 */
 	struct work_failure failure; /* to report with JOB_FAILED; its text is in `error` */
 	struct buffer error;
+	struct buffer result; /* to store with the acknowledgement; empty: none */
 	enum job_verdict verdict; /* from SWEEPING on */
 	enum pqueue_settlement settlement; /* with JOB_FAILED; PQUEUE_FAILS if the queue lacks the one that applies */
 	enum outcome outcome; /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
@@ -175,6 +176,10 @@ enum job_exit {
 	JOB_EXIT_NO_READER, /* it failed after the reader of its output had exited; the pool drains */
 	JOB_EXIT_NOT_STARTED /* the pool pauses before its next claim */
 };
+/* The bytes that the result of the slot's job may have. */
+size_t job_result_max(const struct job_slot *slot);
+/* Before JOB_EXIT_SUCCESS of a job that ran alone. The result is copied. One that is not empty needs SKILL_V0_9. */
+void job_set_result(struct job_slot *slot, struct bytes result);
 /* failure: borrowed, and read only with JOB_EXIT_FAILURE. A queue with the commands of 0.7 takes only its status. */
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how,
 	const struct work_failure *failure);

@@ -19,7 +19,7 @@ bool job_pool_exchanges(const struct job_pool *pool)
 bool job_pool_joins_exchange(const struct job_pool *pool, const struct job_slot *slot)
 {
 	return slot->state == JOB_ACKNOWLEDGING && slot->ticket == 0 && slot->part[PART_KEY].size <= KEY_MAX &&
-		job_pool_exchanges(pool);
+		slot->result.size == 0 && job_pool_exchanges(pool);
 }
 
 size_t job_pool_room(const struct job_pool *pool)

@@ -13,6 +13,7 @@ struct store_settings pool_log_missing(const struct pool_log *log, const struct 
 		~(SETTING_BIT(SETTING_CAPACITY) | SETTING_BIT(SETTING_KEEP));
 	struct store_settings settings = pool_settings_from_spec(&record->spec);
 
+	settings = store_settings_portable(&settings);
 	settings.replicas = u64_max(settings.replicas, stored->spec.replicas);
 	if (record->has_default_replicas)
 		wanted &= ~SETTING_BIT(SETTING_REPLICAS);

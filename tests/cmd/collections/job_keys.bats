@@ -57,11 +57,11 @@ check_load() {
 }
 
 check_gateway() {
-	post 200 pqueue/q/push '{"priority":5,"key":"bob","value":"a"}' ''
+	post 200 pqueue/q/push '{"priority":5,"key":"bob","value":"a"}' '{"added":true}'
 	post 409 pqueue/q/push '{"priority":1,"key":"bob","value":"b"}' '*"error":"exists"*replace*"applied":"no"}'
-	post 200 pqueue/q/push '{"priority":4,"key":"bob","value":"a"}' ''
+	post 200 pqueue/q/push '{"priority":4,"key":"bob","value":"a"}' '{"added":true}'
 	prints $'4\tbob\ta' mosaik-pqueue ls q
-	post 200 pqueue/q/push '{"priority":3,"key":"bob","value":"b","replace":true}' ''
+	post 200 pqueue/q/push '{"priority":3,"key":"bob","value":"b","replace":true}' '{"added":true}'
 	prints $'3\tbob\tb' mosaik-pqueue take q
 }
 

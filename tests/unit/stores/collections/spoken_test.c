@@ -24,6 +24,7 @@
 #include "tests/unit/stores/collections/unsent_commands.h"
 
 #include "spoken_commands.h"
+#include "stores/outcomes/outcome_wire.h"
 
 static struct speech speech = {.spoken = spoken_commands, .count = sizeof spoken_commands / sizeof *spoken_commands};
 static struct buffer said;
@@ -444,6 +445,31 @@ static void say_amended(const struct state *queue, enum pqueue_settlement settle
 	say_applied(queue, what);
 }
 
+static void say_outcomes(void)
+{
+	const msec wall = 1800000000000;
+	struct state queue = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE});
+	struct buffer plain = {0}, push = {0}, records = {0};
+
+	pqueue_push(&plain, &(struct pqueue_entry){OTHER, KEY, VALUE});
+	pqueue_push_with(&push, 0, buffer_bytes(&plain));
+	outcome_add_record(&records, &(struct job_record){.at = 5, .every = 60000});
+	outcome_push(&said, wall, buffer_bytes(&records), buffer_bytes(&push));
+	say_applied(&queue, "outcome push");
+	outcome_sweep(&said, wall + 5, wall + 9);
+	say_applied(&queue, "outcome sweep");
+	outcome_finish(&said, &(struct job_finish){KEY, id_hash(KEY), VALUE, true});
+	say_applied(&queue, "outcome finish");
+	outcome_get_job(&said, KEY);
+	say_answered(&queue, "outcome get job");
+	outcome_list_done(&said, NULL);
+	say_answered(&queue, "outcome list done");
+	buffer_fini(&plain);
+	buffer_fini(&push);
+	buffer_fini(&records);
+	queue.ops->free(queue.self);
+}
+
 static void say_shared_runs(void)
 {
 	struct state queue = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE});
@@ -517,6 +543,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_batches(buffer_bytes(&many));
 	say_increments_and_lookups();
 	say_shared_runs();
+	say_outcomes();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

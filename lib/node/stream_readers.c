@@ -82,7 +82,7 @@ static void lead(struct stream_readers *readers, msec now, uint64_t term)
 {
 	const struct state *state = group_state(readers->group);
 	const struct stream_summary *summary = stream_state_summary(state);
-	struct stream_run run[STREAM_RUNS_MAX];
+	__attribute__((uninitialized)) struct stream_run run[STREAM_RUNS_MAX];
 	const struct past log = {summary->extents.first, summary->extents.next, .run = run, .runs = summary->runs};
 	struct stream_checkpoint group;
 

@@ -420,7 +420,7 @@ static bool is_outnumbered(const struct genesis *genesis, uint8_t expect)
 
 size_t genesis_obstacles(const struct genesis *genesis, msec now)
 {
-	struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
+	__attribute__((uninitialized)) struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
 	uint8_t expect;
 
 	if (genesis->state != GENESIS_WAITING || !is_eligible(&genesis->options.self))
@@ -468,7 +468,7 @@ static void release_if_dead(struct genesis *genesis, msec now)
 
 void genesis_tick(struct genesis *genesis, msec now)
 {
-	struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
+	__attribute__((uninitialized)) struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
 	size_t count;
 
 	if (genesis->state == GENESIS_WAITING && now >= propose_at(genesis, ranked, &count)) {
@@ -485,7 +485,7 @@ void genesis_tick(struct genesis *genesis, msec now)
 
 msec genesis_deadline(const struct genesis *genesis)
 {
-	struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
+	__attribute__((uninitialized)) struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
 	size_t count;
 
 	if (genesis->state == GENESIS_PROPOSING)

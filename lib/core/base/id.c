@@ -31,7 +31,7 @@ static void format_bytes(const struct id *id, size_t bytes, char *out)
 
 struct id id_hash(struct bytes data)
 {
-	struct hash hash;
+	__attribute__((uninitialized)) struct hash hash;
 
 	hash_init(&hash);
 	hash_update(&hash, data);
@@ -40,7 +40,7 @@ struct id id_hash(struct bytes data)
 
 struct id id_derive(const struct id *from, struct bytes tail)
 {
-	struct hash hash;
+	__attribute__((uninitialized)) struct hash hash;
 
 	hash_init(&hash);
 	hash_update(&hash, bytes_of(from->byte, ID_SIZE));
@@ -50,7 +50,7 @@ struct id id_derive(const struct id *from, struct bytes tail)
 
 struct id id_keyed(const struct id *key, struct bytes data)
 {
-	struct hash hash;
+	__attribute__((uninitialized)) struct hash hash;
 
 	blake3_hasher_init_keyed(&hash.state, key->byte);
 	hash_update(&hash, data);

@@ -128,7 +128,7 @@ bool journal_read_is_damage(int error)
 
 static void read_segment(struct journal_reading *reading)
 {
-	struct journal_scan scan;
+	__attribute__((uninitialized)) struct journal_scan scan;
 	int error = open_segment(&scan, reading);
 
 	if (error == 0) {

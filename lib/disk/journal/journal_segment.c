@@ -176,8 +176,8 @@ int journal_segment_begin(struct journal_file *file)
 
 static int append_some(struct journal_file *file, const struct journal_batch *batch, size_t count, size_t *written)
 {
-	uint8_t head[WRITTEN_AT_ONCE][JOURNAL_BATCH_HEAD_MAX];
-	struct iovec part[2 * WRITTEN_AT_ONCE];
+	__attribute__((uninitialized)) uint8_t head[WRITTEN_AT_ONCE][JOURNAL_BATCH_HEAD_MAX];
+	__attribute__((uninitialized)) struct iovec part[2 * WRITTEN_AT_ONCE];
 	uint64_t end[WRITTEN_AT_ONCE], position = file->size;
 	int error;
 

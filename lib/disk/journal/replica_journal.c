@@ -352,7 +352,7 @@ static void keep_reserve(struct replica_journal *self, msec now, bool is_store_f
 
 void replica_journal_turn(struct replica_journal *self, msec now, bool is_store_full)
 {
-	struct journal_notice notice;
+	__attribute__((uninitialized)) struct journal_notice notice;
 	struct journal_batch batch;
 
 	write_watch_update(&self->watch, now, writes_of(self));

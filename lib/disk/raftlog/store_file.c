@@ -35,7 +35,7 @@
 static void sum_of(MDB_dbi table, const MDB_val *key, struct bytes value, uint8_t out[STORE_SUM_SIZE])
 {
 	uint8_t where = (uint8_t)table;
-	struct hash hash;
+	__attribute__((uninitialized)) struct hash hash;
 	struct id sum;
 
 	hash_init(&hash);

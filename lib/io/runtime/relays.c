@@ -278,7 +278,7 @@ void relays_close(struct relays *relays)
 
 bool relays_review(struct runtime *runtime, msec now)
 {
-	struct id held[RELAYS_MAX];
+	__attribute__((uninitialized)) struct id held[RELAYS_MAX];
 	bool has_changed = false;
 
 	for (size_t i = 0; i < runtime->relays.used.count; i++)

@@ -178,8 +178,8 @@ static unsigned after_error(struct udp *udp, const struct letter *first, int rea
 
 bool udp_flush(struct udp *udp)
 {
-	struct letter letter[MESSAGES_MAX];
-	struct mmsghdr message[MESSAGES_MAX];
+	__attribute__((uninitialized)) struct letter letter[MESSAGES_MAX];
+	__attribute__((uninitialized)) struct mmsghdr message[MESSAGES_MAX];
 	unsigned tries = 0;
 
 	udp->blocked = false;

@@ -192,7 +192,7 @@ static void send_bundle(struct announce *announce, struct announce_link *link, c
 {
 	struct parcel parcel = {.link = link, .message.kind = ANNOUNCE_GOSSIP};
 	struct parcel compact = {.link = link, .message.kind = ANNOUNCE_REFRESH};
-	uint8_t refresh[ANNOUNCE_GOSSIP_MAX][REFRESH_SIZE];
+	__attribute__((uninitialized)) uint8_t refresh[ANNOUNCE_GOSSIP_MAX][REFRESH_SIZE];
 
 	ASSERT(action->have_count <= ANNOUNCE_GOSSIP_MAX);
 	for (size_t i = 0; i < action->have_count; i++) {

@@ -51,7 +51,7 @@ void participant_quarantine_open(struct participant *participant, msec now, cons
 
 void participant_quarantine_turn(struct participant *participant, msec now)
 {
-	char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX];
+	__attribute__((uninitialized)) char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX];
 
 	if (now < participant_quarantine_deadline(participant))
 		return;

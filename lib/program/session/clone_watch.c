@@ -166,7 +166,7 @@ static bool is_replaced(const struct clone_watch *watch, struct runtime *runtime
 
 void clone_watch_turn(struct clone_watch *watch, struct runtime *runtime, msec now)
 {
-	char path[PATH_MAX];
+	__attribute__((uninitialized)) char path[PATH_MAX];
 	struct address other;
 
 	if (now < watch->check_at)

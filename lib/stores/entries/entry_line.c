@@ -48,7 +48,7 @@ static bool starts_with_entry(enum collection_kind kind, struct bytes text, stru
 
 bool entry_line_is_dumped(enum collection_kind kind, struct bytes text)
 {
-	struct entry_members members;
+	__attribute__((uninitialized)) struct entry_members members;
 
 	return has_one_part(kind) && starts_with_entry(kind, text, &members) &&
 		text_starts_with(members.value[MEMBER_STATE], "{");
@@ -56,7 +56,7 @@ bool entry_line_is_dumped(enum collection_kind kind, struct bytes text)
 
 enum line_flaw entry_line_check(const struct collection_shape *store, enum line_content content, struct bytes line)
 {
-	struct entry_members members;
+	__attribute__((uninitialized)) struct entry_members members;
 
 	if (text_has(line, '\0'))
 		return LINE_HAS_NUL;

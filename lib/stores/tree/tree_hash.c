@@ -64,7 +64,7 @@ static void put_sizes(const struct tree_entry *entry, uint8_t out[SIZES_SIZE])
 static struct id hash_one(const struct tree_entry *entry)
 {
 	uint8_t sizes[SIZES_SIZE];
-	struct hash hash;
+	__attribute__((uninitialized)) struct hash hash;
 
 	put_sizes(entry, sizes);
 	hash_init(&hash);
@@ -145,7 +145,7 @@ INLINE void store_digest(const lanes chain[8], size_t lane, struct id *out)
 /* A lane whose message has ended keeps computing, and its result is ignored. */
 INLINE void hash_lanes(const struct hash_batch *batch)
 {
-	uint8_t message[LANES][CHUNK_SIZE + BLOCK_SIZE];
+	__attribute__((uninitialized)) uint8_t message[LANES][CHUNK_SIZE + BLOCK_SIZE];
 	size_t size[LANES], longest = 0;
 	struct hash_block block = {0};
 	lanes chain[8];

@@ -3,6 +3,7 @@
 # tests/run: sanitized
 load hosts
 
+# shellcheck disable=SC2034  # used by hosts.bash
 setup() { setup_network; names=(); use_own_config; }
 
 # as USER COMMAND...: runs it with a home directory and a host name of its own.
@@ -77,7 +78,7 @@ works() {
 
 	local secret
 	secret=$(cat h1/.config/mosaik/mosaik.secret)
-	on 1 mosaik catalog peers -j >catalog
+	on 1 mosaik catalog peers -j >peers.json
 	[ "$(grep -rlF -e "$secret" -e mosaik-code- . | sort | xargs)" = "$(echo ./h[123]/.config/mosaik/mosaik.secret)" ]
 	[ -z "$(find h[123]/.config/mosaik h[123]/.local/state/mosaik -maxdepth 1 -perm /007)" ]
 	[ "$(stat -c %a h[123]/.config/mosaik/mosaik.secret | sort -u)" = 600 ]
@@ -88,12 +89,12 @@ works() {
 	address=$(free_address)
 	run -64 as a mosaik map get conf key
 	[[ $output == *"no network given"*"mosaik bootstrap --detach"* ]]
-	MOSAIK_BIND=$address as a mosaik bootstrap --detach >address 2>start.err
+	MOSAIK_BIND=$address as a mosaik bootstrap --detach >token 2>start.err
 	adopt_detached start.err
-	[[ $(<address) == *"@$address" ]]
+	[[ $(<token) == *"@$address" ]]
 	grep -F "'$config/mosaik.secret' and its configuration in '$config/mosaik.conf'" start.err
 	grep -F 'notice: started' "$(sed -n "s/.*logs to '\(.*\)';.*/\1/p" start.err)"
-	[ "$(ls -A "$config" | xargs)" = 'mosaik.conf mosaik.secret' ]
+	[ "$(ls -A "$config")" = $'mosaik.conf\nmosaik.secret' ]
 	as a mosaik stream create events --keep 1M
 	echo tea | as a mosaik produce -R events
 	[ "$(as a mosaik consume --to end events)" = tea ]
@@ -109,7 +110,7 @@ works() {
 	kill "$pid"
 	eventually has_exited "$pid"
 	rm -r a/.local/state
-	MOSAIK_BIND=$address as a mosaik bootstrap --detach >address 2>start.err
+	MOSAIK_BIND=$address as a mosaik bootstrap --detach >token 2>start.err
 	adopt_detached start.err
 	eventually grep 'until this server joins a lock group' a/.local/state/mosaik/*/bootstrap.log
 	run ! grep 'the leader is' a/.local/state/mosaik/*/bootstrap.log
@@ -165,25 +166,25 @@ works() {
 	adopt_detached start.err
 	as a mosaik map create conf
 	as a mosaik map put conf motd hello
-	as a mosaik key code >code
-	[ "$(stat -c %a code)" = 600 ]
+	as a mosaik key code >word
+	[ "$(stat -c %a word)" = 600 ]
 
-	run -65 as b mosaik access join < <(head -c 60 code)
-	[[ $output != *"$(head -c 30 code)"* && ! -e b/.config ]]
-	run -64 as b mosaik access join "$(<code)" </dev/null
-	[[ $output != *"$(head -c 30 code)"* ]]
-	for _ in 1 2; do fold -w 30 code | sed 's/^/  /' | as b mosaik access join; done
+	run -65 as b mosaik access join < <(head -c 60 word)
+	[[ $output != *"$(head -c 30 word)"* && ! -e b/.config ]]
+	run -64 as b mosaik access join "$(<word)" </dev/null
+	[[ $output != *"$(head -c 30 word)"* ]]
+	for _ in 1 2; do fold -w 30 word | sed 's/^/  /' | as b mosaik access join; done
 	cmp a/.config/mosaik/mosaik.secret b/.config/mosaik/mosaik.secret
 	[ "$(grep -v ' /' b/.config/mosaik/mosaik.conf | xargs)" = "pool require-expect peer $address" ]
 	[ "$(as b mosaik map get conf motd)" = hello ]
 
-	as c mosaik access join c/net <code
+	as c mosaik access join c/net <word
 	[ "$(as c mosaik map get --network-file c/net conf motd)" = hello ]
 	[ "$(echo c/net*)" = 'c/net c/net.peers' ]
 
 	mosaik key network >b/.config/mosaik/mosaik.secret
 	cp -r b/.config before
-	run -78 as b mosaik access join <code
+	run -78 as b mosaik access join <word
 	[[ $output == *"the secret of another network"* ]]
 	diff -r before b/.config
 }

@@ -15,16 +15,20 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 @test "README.md: every command succeeds in two shells, and the data survives a restart" {
 	# shellcheck disable=SC2034  # used by typist.bash
 	declare -gA keys shell screen entered since last
+	use_own_config
 	# The daemon has its default port, on an address of this test.
 	MOSAIK_BOOTSTRAP_BIND=$host_a:6677 type_line '$' "set -o pipefail; trap 'echo error[status]' ERR"
+	# shellcheck disable=SC2016
+	type_line '$' 'ssh() { HOME=${HOME%/*}/$1 XDG_STATE_HOME= MOSAIK_RUNTIME_DIR=$PWD/$1.run MOSAIK_NAME=$1 MOSAIK_BOOTSTRAP_BIND= "${@:2}"; }'
 	try "$readme"
 	[ "${#shell[@]}" = 2 ]
 	cmp here/photos/cat.jpg b/photos/cat.jpg
 	cat >restart.md <<-'END'
 		# Restart
 		```console
-		$ kill %?bootstrap && wait %?bootstrap
-		$ mosaik bootstrap --pool >/dev/null &
+		$ kill $(grep -aom 1 'kill [0-9]*' ../here.screen | tr -dc 0-9)
+		$ mosaik bootstrap --detach
+		c7a1...@192.0.2.10:6677
 		$ mosaik map get conf motd -w 1m
 		hello
 		```
@@ -47,6 +51,10 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 }
 
 @test "mosaik-tutorial(7)" {
+	# shellcheck disable=SC2034  # used by typist.bash
+	declare -gA keys shell screen entered since last
+	use_own_config
+	MOSAIK_BOOTSTRAP_BIND=$host_a:6677 type_line '$' true
 	try "$man/mosaik-tutorial.7.md"
 	eventually is_ready '$'
 }

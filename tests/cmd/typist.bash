@@ -57,7 +57,7 @@ sit() {
 	mkfifo "$home.keys"
 	exec {fd}<>"$home.keys"
 	# What bats runs in the background ignores SIGINT, and Ctrl-C with it.
-	background env -u MOSAIK_NETWORK -u MOSAIK_IN_MEMORY --default-signal=INT \
+	background env -u MOSAIK_NETWORK -u XDG_CONFIG_HOME -u MOSAIK_IN_MEMORY --default-signal=INT \
 		HOME="$home" MOSAIK_RUNTIME_DIR="$home/run" XDG_STATE_HOME="$home/state" \
 		MOSAIK_BIND="$bind" USER="${USER:-alice}" TERM=dumb READY="$mark_ready" MORE="$mark_more" \
 		script -qfc 'cd; stty -echo; PS1=$READY PS2=$MORE exec bash --norc --noprofile --noediting -i' "$home.screen" \
@@ -123,6 +123,7 @@ try() {
 # leave: ends what runs in the terminals, and the shells
 leave() {
 	local who
+	[ -z "${screen[*]:-}" ] || adopt_detached "${screen[@]}" || true
 	for who in "${!shell[@]}"; do
 		is_ready "$who" || printf '\x03' >&"${keys[$who]}"     # what is typed too early is thrown away with it
 		eventually is_ready "$who" || continue

@@ -32,7 +32,7 @@ struct host_config {
 	enum secret_strength secret_strength;
 	char *network_file, *users_host_file, *data; /* absolute paths; NULL: no such line */
 	char *host_file; /* the daemon's, which need not exist: its line, or else the default; NULL: neither */
-	struct texts contacts; /* the valid peer lines other than exec: commands, the learned peers, and the daemon's own address */
+	struct texts contacts; /* the valid peer lines other than exec: commands, learned peers, and the daemon's address */
 	char skipped[48];      /* for messages, to follow the path: names an invalid peer line; empty: none */
 	unsigned ways;         /* of the discover line: enum discover_way */
 };

@@ -24,8 +24,8 @@ struct persistent_command;
 struct persistent_command *persistent_command_new(struct uv_loop_s *loop, char *const *argv, enum worker_protocol protocol,
 	msec grace);
 /*
- * Before the first job. errors: as in guardian_options. Each reply of success replaces the content of *result. Both are borrowed
- * until the end, and may be NULL.
+ * Before the first job. errors: as in guardian_options. Each reply of success replaces the content of *result. Both are
+ * borrowed until the end, and may be NULL.
  */
 void persistent_command_capture(struct persistent_command *self, const int *errors, struct buffer *result);
 /* Closes its stdin, and gives it `grace` to exit before SIGTERM. Use it on all commands before freeing the first. */

@@ -6,7 +6,7 @@
 
 #include "core/base/minmax.h"
 
-constexpr msec LONG_COMMAND = 9000;
+constexpr msec LONG_COMMAND = 14000;
 constexpr unsigned SPINS_MAX = 200;
 
 void consume_workload_expect(struct consume_workload *workload, bool holds, const char *failure)

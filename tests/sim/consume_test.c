@@ -662,7 +662,7 @@ static void choose_workload(struct consume_world *world, uint64_t seed)
 		{backoff, backoff}};
 	world->total = 1 + draw(world, CONSUME_SIM_RECORDS);
 	world->offered = draw(world, world->total);
-	world->workload.long_percent = world->has_faults ? (unsigned)draw(world, 6) : 0;
+	world->workload.long_percent = world->has_faults ? (unsigned)draw(world, world->mode.order != ORDER_NONE ? 40 : 6) : 0;
 	if (draw(world, 4) == 0 && criteria_encode(&filter, 1, &world->criteria) != OK)
 		fail();
 	for (uint64_t offset = 0; offset < world->total; offset++) {

@@ -14,7 +14,8 @@
 #include "program/lease/record_argument.h"
 #include "program/session/refusal.h"
 
-constexpr uint64_t FEW_RECORDS = 100; /* of --last, for which a connection with large packets is not worth its handshake */
+static constexpr uint64_t
+	FEW_RECORDS = 100; /* of --last, for which a connection with large packets is not worth its handshake */
 
 #define SAME_STATUS(name) static_assert((int)CONSUME_##name == (int)(name))
 SAME_STATUS(EXIT_YES);
@@ -265,18 +266,18 @@ static void start_machine(struct consume_program *program, size_t count, char **
 			.selects_producers = settings->producers.count > 0});
 }
 
-/* argv: the command; NULL: none */
+/* argv: the command, which may be empty */
 static void start(struct consume_program *program, size_t count, char **stream, char **argv)
 {
 	const struct consume_settings *settings = &program->settings;
 	struct session *session = &program->session;
-	struct consumer_options options = settings_consumer(settings, argv != NULL);
+	struct consumer_options options = settings_consumer(settings, argv[0] != NULL);
 
 	open_session(program, count, stream);
 	options.producers = rule_of(&program->rule);
 	options.criteria = buffer_bytes(&program->criteria);
 	printer_open(program);
-	if (argv != NULL) {
+	if (options.runs_commands) {
 		commands_open(program, argv);
 	} else {
 		runtime_mind_reader(session->runtime);
@@ -284,7 +285,8 @@ static void start(struct consume_program *program, size_t count, char **stream, 
 		if (settings->as && !settings->no_sync && output_sync_writes(program->output))
 			options.room = settings_room(settings, GROUP_MEMBER_RECORDS_SYNCED);
 	}
-	program->progress = argv ? progress_none() : progress_begin(&settings->common, STDOUT_FILENO, session->started_at);
+	program->progress = options.runs_commands ? progress_none()
+						  : progress_begin(&settings->common, STDOUT_FILENO, session->started_at);
 	start_machine(program, count, stream, &options);
 	settings_update_ages(settings,
 		runtime_wall(session->runtime) - (runtime_now_after_wait(session->runtime) - session->started_at), &options);
@@ -308,7 +310,7 @@ int main(int argc, char **argv)
 	record_argument_check_placeholder(argv + last, program.settings.style.argument);
 	if (program.settings.cursor.offset > 0 && last - first > 1)
 		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);
-	start(&program, (size_t)(last - first), argv + first, last < argc ? argv + last : NULL);
+	start(&program, (size_t)(last - first), argv + first, argv + last);
 	int status = session_run(&program.session);
 
 	consume_fini(&program.machine);

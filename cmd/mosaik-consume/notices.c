@@ -11,7 +11,7 @@
 #include "program/session/awaited.h"
 #include "program/session/refusal.h"
 
-constexpr size_t TEXT_SIZE = 1024;
+static constexpr size_t TEXT_SIZE = 1024;
 
 /* ---- facts ---- */
 

@@ -6,8 +6,8 @@
 
 #include "core/base/minmax.h"
 
-constexpr msec LONG_COMMAND = 14000;
-constexpr unsigned SPINS_MAX = 200;
+static constexpr msec LONG_COMMAND = 14000;
+static constexpr unsigned SPINS_MAX = 200;
 
 void consume_workload_expect(struct consume_workload *workload, bool holds, const char *failure)
 {

@@ -20,14 +20,14 @@
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/stream_cluster.h"
 
-constexpr uint64_t SEEDS = 300;
-constexpr size_t PROCESSES = 2;
-constexpr msec TICK = 25;
-constexpr msec FAULTS_FROM = 3000;
-constexpr msec FAULTS_UNTIL = 18000;
-constexpr msec FINISH_WITHIN = 400000; /* after the faults */
-constexpr msec STOP_WITHIN = 7500; /* after a signal and --drain: for the commands or the output, and for a sync */
-constexpr msec HOLD_MARGIN = 200; /* by which the sighting of a held record may precede the answer to a probe */
+static constexpr uint64_t SEEDS = 300;
+static constexpr size_t PROCESSES = 2;
+static constexpr msec TICK = 25;
+static constexpr msec FAULTS_FROM = 3000;
+static constexpr msec FAULTS_UNTIL = 18000;
+static constexpr msec FINISH_WITHIN = 400000; /* after the faults */
+static constexpr msec STOP_WITHIN = 7500; /* after a signal and --drain: for the commands or the output, and for a sync */
+static constexpr msec HOLD_MARGIN = 200; /* by which the sighting of a held record may precede the answer to a probe */
 
 enum consume_kind { KIND_PLAIN, KIND_GROUP, KIND_ORDER, KIND_BATCHES, KIND_REPLIES, KINDS };
 

@@ -5,11 +5,11 @@
 
 #include "client/consume/consume_internal.h"
 
-constexpr msec FIRST_IDLE_MIN = 500; /* that even a shorter --idle allows for finding the producers */
-constexpr msec STOP_WITHIN = 2000; /* after a signal, to deliver what was accepted */
-constexpr msec SETTLE_WITHIN = 5000; /* after the deadline, in which a file may still be synced */
-constexpr msec KILL_EVERY = 5; /* after the deadline, until the commands have ended */
-constexpr msec READER_POLL = 5; /* no event tells a writer that its pipe has become empty */
+static constexpr msec FIRST_IDLE_MIN = 500; /* that even a shorter --idle allows for finding the producers */
+static constexpr msec STOP_WITHIN = 2000; /* after a signal, to deliver what was accepted */
+static constexpr msec SETTLE_WITHIN = 5000; /* after the deadline, in which a file may still be synced */
+static constexpr msec KILL_EVERY = 5; /* after the deadline, until the commands have ended */
+static constexpr msec READER_POLL = 5; /* no event tells a writer that its pipe has become empty */
 
 void consume_enter(struct consume *consume, enum consume_phase phase)
 {

@@ -1,8 +1,8 @@
 /* consume_end.c - when a consumer has read enough: the ends of -e, --to, --idle, --for and -w. */
 #include "client/consume/consume_internal.h"
 
-constexpr msec CATALOG_WITHIN = 1000; /* see knows_all_producers */
-constexpr msec IDLE_RECHECK = 1000; /* for records to arrive after the check of the leaders */
+static constexpr msec CATALOG_WITHIN = 1000; /* see knows_all_producers */
+static constexpr msec IDLE_RECHECK = 1000; /* for records to arrive after the check of the leaders */
 
 enum time_limit : uint8_t { TIME_LIMIT_IDLE, TIME_LIMIT_TOTAL };
 

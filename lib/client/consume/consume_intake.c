@@ -2,8 +2,8 @@
 #include "client/consume/consume_internal.h"
 #include "core/base/minmax.h"
 
-constexpr size_t PENDING_MAX = (size_t)512 * 1024; /* bytes of output at which backpressure starts */
-constexpr int TURN_FACTS = 64; /* that one turn handles, before the network is served again */
+static constexpr size_t PENDING_MAX = (size_t)512 * 1024; /* bytes of output at which backpressure starts */
+static constexpr int TURN_FACTS = 64; /* that one turn handles, before the network is served again */
 
 /* Each producer may use the full capacity of a member, so several of them together can exceed it. */
 static void refuse_batch(struct consume *consume, const struct streams_fact *batch)

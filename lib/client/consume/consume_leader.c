@@ -3,7 +3,7 @@
 #include "mesh/discovery/pool_note.h"
 #include "mesh/discovery/replica_note.h"
 
-constexpr msec ELECTION_WITHIN = 5000; /* without a leader, before the warning */
+static constexpr msec ELECTION_WITHIN = 5000; /* without a leader, before the warning */
 
 static void lose_leader(const struct consume *consume, struct consume_source *source)
 {

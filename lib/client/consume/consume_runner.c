@@ -9,7 +9,7 @@
 #include "core/base/minmax.h"
 #include "core/work/attempt_rule.h"
 
-constexpr uint64_t PIPELINE_MAX = 32; /* records that one persistent command has at a time */
+static constexpr uint64_t PIPELINE_MAX = 32; /* records that one persistent command has at a time */
 
 static msec boot_time(const struct consume *consume)
 {

@@ -4,7 +4,7 @@
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 
-constexpr size_t LOST_MAX = 256; /* producers that never return must not add up */
+static constexpr size_t LOST_MAX = 256; /* producers that never return must not add up */
 
 /* Each is the position after the last record that has reached the stage. */
 struct reading {

@@ -74,7 +74,7 @@ static void draw(struct progress *progress, msec now, uint64_t amount, char line
 		fputs(line, stderr);
 		options_tell_over(true);
 	}
-	if (done == 0)
+	if (progress->input_start >= 0 && done == 0) /* a producer still waits for its consumer */
 		progress->began = now;
 	progress->last = now;
 	progress->last_amount = amount;

@@ -31,6 +31,7 @@ static const struct option_row rows[] = {
 	{0, "attempts", OPTION_POSITIVE_OR_INF, FIELD(attempts, uint64_t), "N", NULL, "with --as: try a record up to N times, or inf"},
 	{0, "backoff", OPTION_TEXT, FIELD(backoff, const char *), "RANGE", NULL, "with --as: set the retry delays, as in 30s..1h"},
 	{0, "reject-on", OPTION_TEXT, FIELD(style.reject_on, const char *), "LIST", NULL, "with --as: fail a record at once on these statuses"},
+	{0, "keep-stderr", OPTION_FLAG, FIELD(style.keeps_stderr, bool), NULL, NULL, "with --as: store the end of stderr as the error"},
 	{0, "batch", OPTION_POSITIVE, FIELD(style.batch.size, uint64_t), "N", NULL, "with --as: pass up to N records to one COMMAND"},
 	{0, "batch-wait", OPTION_DURATION, FIELD(style.batch.wait, msec), "DUR", NULL, "wait up to DUR for a batch to fill"},
 	{0, "job-timeout", OPTION_DURATION, FIELD(job_timeout, msec), "DUR", NULL, "stop COMMAND after DUR, as a failed attempt"},
@@ -80,9 +81,9 @@ static const struct option_row rows[] = {
 
 static const struct option_modes modes[] = {
 	{"advertise", .only_with = "share"},
-	{"ordered order-by attempts backoff batch reject-on prefetch", .only_with = "as"},
+	{"ordered order-by attempts backoff batch reject-on keep-stderr prefetch", .only_with = "as"},
 	{"ordered order-by", .only_with = "CMD", .advice = "a pipe does not show when a record is finished"},
-	{"reply persistent persistent-json arg job-timeout drain batch reject-on prefetch", .only_with = "CMD"},
+	{"reply persistent persistent-json arg job-timeout drain batch reject-on keep-stderr prefetch", .only_with = "CMD"},
 	{"ordered order-by", .not_with = "reply", .advice = "a failed request would block later ones"},
 	{"order-by batch", .not_with = "ordered", .advice = "it runs one record at a time"},
 	{"prefetch", .not_with = "ordered order-by"},

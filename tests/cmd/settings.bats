@@ -289,6 +289,8 @@ is_restored() { shows "$1" "$2" "$2" "${edited:-$shown}"; }
 	shows stream r keep all
 	mosaik stream edit r --keep 7d
 	shows stream r keep 7d
+	run -76 mosaik stream edit r --quota 1M
+	shows stream r quota ''
 	mosaik map edit m --quota 1M
 	shows map m quota 1048576
 }

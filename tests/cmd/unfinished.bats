@@ -92,6 +92,22 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	curl -sS --noproxy '*' "$metrics/metrics" | grep '^mosaik_backlog_delayed_records{.*"later".* 1$'
 }
 
+@test "--keep-stderr makes the end of stderr the error of a record, and passes all of it on" {
+	start h1
+	mosaik stream create orders -q
+	publish 1
+	for group in kept secret; do
+		mosaik stream create-group orders $group --attempts 1
+		[ $group = kept ] && options=(--keep-stderr) || options=()
+		background mosaik consume -q --as $group "${options[@]}" orders -- sh -c 'seq 100000 >&2; exit 4' 2>$group.errors
+		eventually has_group $group failed 1
+		eventually grep -qx 100000 $group.errors
+	done
+	cmp <(grep -x '[0-9]*' kept.errors) <(seq 100000)
+	mosaik stream failed orders kept -j | jq -e '.status == 4 and (.last_error | contains("99999\n100000"))'
+	mosaik stream failed orders secret -j | jq -e '.last_error == null'
+}
+
 @test "an edit deletes finished records only with --force, and the last group leaves the rest" {
 	start h1
 	mosaik stream create orders -q

@@ -44,6 +44,7 @@ EXCUSED = {
     CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does",
               "--persistent-json": "changes only the encoding of --persistent",
               "--job-timeout": "only turns a slow command into a failed one",
+              "--keep-stderr": "only adds a text to a failure; see tests/cmd/unfinished.bats",
               "--backoff": "changes only the delay of a retry",
               "--reject-on": "only lowers the attempts of a failed record; see tests/cmd/batches.bats",
               **dict.fromkeys(["--batch", "--batch-wait"], "the test's command takes one record; see tests/soak/batches"),

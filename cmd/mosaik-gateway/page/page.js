@@ -753,7 +753,8 @@ async function detailOf(response) {
 async function readLines(response, max) {
 	if (!response.ok || !response.body)
 		throw new Failure(await detailOf(response) || `HTTP status ${response.status}`);
-	const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+	const reader = response.body.getReader();
+	const decoder = new TextDecoder();
 	let text = '';
 
 	for (let lines = 0; lines < max;) {
@@ -762,8 +763,9 @@ async function readLines(response, max) {
 		});
 		if (done)
 			break;
-		text += value;
-		lines += value.split('\n').length - 1;
+		const part = decoder.decode(value, {stream: true});
+		text += part;
+		lines += part.split('\n').length - 1;
 	}
 	reader.cancel().catch(() => {});
 	return text.split('\n').filter(Boolean).slice(0, max).map(line => JSON.parse(line));

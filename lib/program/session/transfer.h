@@ -1,7 +1,7 @@
 /*
  * transfer.h - a pipe with no set-up: one producer and one consumer in a network of their own.
  *
- * The side with --share creates the secret, and prints it with its addresses as a code (mesh/access/code.h). The other side dials.
+ * The side with --share creates the secret, and prints it with its addresses as a code (mesh/access/code.h). The other dials.
  * Both have new keys, and each pins the key of its first peer. So the code works once, and a lost connection can be resumed.
  */
 #ifndef CMD_TRANSFER_H
@@ -34,8 +34,8 @@ struct transfer_line {
 };
 
 /*
- * Returns the index of the first operand. With --share, a code or "-", it sets common->transfer, the network and the framing, and
- * replaces the operands by the name of a stream. The code is overwritten in argv. Exits after a mistake.
+ * Returns the index of the first operand. With --share, a code or "-", it sets common->transfer, the network and the framing,
+ * and replaces the operands by the name of a stream. The code is overwritten in argv. Exits after a mistake.
  */
 int transfer_read_operands(struct transfer *transfer, struct common *common, const struct transfer_line *line);
 

@@ -109,9 +109,9 @@ job_corpus() {
 ours() {
 	local dir first second
 	first=$(realpath -m "$first_build") second=$(realpath -m "${second_build:-$first_build}")
-	for dir in $(find /proc/[0-9]*/exe -maxdepth 0 \( -lname "$first/*" -o -lname "$second/*" \) -printf '%h\n' 2>/dev/null); do
+	while read -r dir; do
 		{ tr '\0' '\n' <"$dir/environ" | grep -q "^MOSAIK_TEST_RUN=$1"; } 2>/dev/null && echo "${dir#/proc/}"
-	done
+	done < <(find /proc/[0-9]*/exe -maxdepth 0 \( -lname "$first/*" -o -lname "$second/*" \) -printf '%h\n' 2>/dev/null)
 }
 
 # watch TAP MARK: when no further result appears for test_limit seconds, and the same programs run as that long ago, ends

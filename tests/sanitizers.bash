@@ -17,6 +17,7 @@ sanitizers_report_to() {
 sanitizers_take_reports() {
 	local file status=1
 	for file in "$1".*; do
+		[ -e "$file" ] || continue
 		# A process that is killed during its leak check can leave a remark that is no report.
 		grep -qsE 'Sanitizer|runtime error' "$file" || continue
 		echo "*** sanitizer report ${file##*/}"

@@ -13,7 +13,11 @@ export MOSAIK_IN_MEMORY=1 # tests of the documentation and of the defaults unset
 scaled() { echo $(($1 * ${TEST_TIME_FACTOR:-1})); }
 
 # poll_interval [SECONDS]: the pause between two checks of a condition. Tests use it through eventually.
-poll_interval() { read -r -t "${1:-0.02}" <> <(:) || true; } # poll
+poll_interval() {
+	local silence=$BATS_RUN_TMPDIR/silence
+	[ -p "$silence" ] || mkfifo "$silence" 2>/dev/null || [ -p "$silence" ]
+	read -r -t "${1:-0.02}" <>"$silence" || true # poll
+}
 
 # poll_until DEADLINE COMMAND...: repeats COMMAND until it succeeds. Fails once $SECONDS has reached DEADLINE.
 # The pause grows from 20 to 250 ms, so that a long wait leaves the CPU to other tests.

@@ -168,7 +168,7 @@ END
 	jobs_of() { "$runner" --suite "$1" --sanitized S B | sed -n 's/^  ok  *\(.*\) (.*/\1/p' | sort | paste -sd ,; }
 	unit a 'echo 1..1; echo ok 1 - x'
 	unit b 'echo 1..1; echo ok 1 - x; echo "$0 ${TEST_FEW_SEEDS:-all}" >>ran'
-	echo seed_runner >tests/unit/core/base/b_test.c
+	echo seed_runner_affordable >tests/unit/core/base/b_test.c
 	cp -r B S
 	printf '@test "x" {\n\ttrue\n}\n' | tee tests/cmd/c.bats >tests/cmd/d.bats
 	printf '# tests/run: %s\n' main sanitized >>tests/cmd/c.bats

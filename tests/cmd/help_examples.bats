@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # -h fits on one screen, and its examples work when a new user pastes them.
+# shellcheck disable=SC2154  # helper.bash sets pid
 load helper
 load tdx_guest
 

@@ -118,3 +118,20 @@ lose_two_hosts() {
 	revoke_fourth_host
 	lose_two_hosts
 }
+
+@test "a code sets up the service for a user's own network, and the service hides a user's file" {
+	unshare --mount --net true 2>/dev/null && install_host a 1 || skip "needs root and namespaces"
+	install_host b 2
+	rm -r a/etc/mosaik
+	as alice@a mosaik bootstrap --detach >/dev/null 2>start.err
+	adopt_detached start.err
+	as alice@a mosaik map create conf
+	as alice@a mosaik map put conf motd hello
+	as alice@b sh -c 'mkdir -p .config/mosaik && echo network other >.config/mosaik/mosaik.conf'
+	as alice@a mosaik key code | as root@b mosaik access join --service 2>join.err
+	grep 'is ready' join.err
+	[ "$(stat -c '%u:%g %a' b/etc/mosaik/* | xargs)" = '0:900 640 0:900 640' ]
+	[ "$(as alice@b mosaik map get conf motd)" = hello ]
+	start_service b
+	eventually grep '@10.98.0.1:6677' b/lib/mosaik/learned-peers
+}

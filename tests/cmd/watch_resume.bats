@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # watch --from, with versions and cursors.
 # tests/run: sanitized
+# shellcheck disable=SC2154  # helper.bash sets pid
 load helper
 load gateway
 

@@ -14,11 +14,11 @@
 
 #include "core/base/bytes.h"
 #include "core/base/time.h"
-#include "io/runtime/runtime.h"
 
 #define HOOK_RETRY_NEVER UINT64_MAX
 
 struct hook;
+struct runtime;
 
 struct hook_options {
 	struct runtime *runtime;

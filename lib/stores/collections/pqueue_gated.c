@@ -86,7 +86,8 @@ static bool is_governed(const struct collection *queue, uint64_t op)
 static void govern(const struct collection *queue, uint64_t op, struct buffer *command)
 {
 	const struct retry_policy own = control_own_policy(queue);
-	bool is_latest = op == JOB_AMEND || (queue->group.capabilities & SKILL_V0_9);
+	bool may_fail = op != HOLD_CLAIM && op != JOB_CLAIM_MORE && op != JOB_EXCHANGE;
+	bool is_latest = op == JOB_AMEND || (may_fail && (queue->group.capabilities & SKILL_V0_9));
 	struct buffer wrapped = {0};
 
 	(is_latest ? pqueue_jittered : pqueue_governed)(&wrapped, &own, buffer_bytes(command));

@@ -52,7 +52,7 @@ static const char *const hints[] = {
 	"'mosaik access invite' must still be running, and its UDP port must be reachable from here",
 	"behind a firewall or NAT, give invite the options -b and --advertise", NULL};
 
-/* A terminal sends no end of file. There, an invitation is one line, and a wrapped code ends at the latest with an empty one. */
+/* A terminal sends no end of file. There, an invitation is one line, and an empty line ends a wrapped code. */
 static bool is_complete(struct bytes text, bool is_terminal)
 {
 	struct invitation invitation;
@@ -347,14 +347,16 @@ static void check_operands(const struct access_settings *settings, char **operan
 	for (char **word = operand; *word; word++) {
 		if (strstr(*word, INVITATION_PREFIX) || strstr(*word, CODE_PREFIX) || word > operand) {
 			options_hide(*word);
-			usage_error("give the invitation or code on stdin, where others cannot see it; the operand is a new file");
+			usage_error(
+				"give the invitation or code on stdin, where others cannot see it; the operand is a new file");
 		}
 	}
 	if (settings->service && operand[0])
 		usage_error("'join' needs either the path of a new network file or --service");
 	if (!settings->service && !operand[0] && *obstacle)
 		usage_error("'join' needs either the path of a new network file or --service: "
-			    "the user's configuration would be ignored, because %s", obstacle);
+			    "the user's configuration would be ignored, because %s",
+			obstacle);
 }
 
 int join_run(const struct access_settings *settings, char **operand)

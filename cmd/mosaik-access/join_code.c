@@ -21,8 +21,10 @@ static void refuse_other_network(const struct join_files *files, const struct id
 	if (id_is_zero(&files->existing) || id_equal(&files->existing, &network))
 		return;
 	if (files->place == JOIN_USER)
-		fail(EXIT_CONFIG, "code", NULL, "'%s' has the secret of another network; to leave that network and its stores, "
-			"stop its daemon, and move that file and '%s' away", files->network.path, files->peers.path);
+		fail(EXIT_CONFIG, "code", NULL,
+			"'%s' has the secret of another network; to leave that network and its stores, "
+			"stop its daemon, and move that file and '%s' away",
+			files->network.path, files->peers.path);
 	fail(EXIT_CONFIG, "code", NULL, "'%s' has the secret of another network; %s", files->network.path,
 		files->place == JOIN_SERVICE ? "remove that secret" : "name a new file");
 }
@@ -64,7 +66,8 @@ void join_code_run(const struct join_files *files, struct bytes text)
 	id_format(&code.secret, secret);
 	secret[ID_TEXT_SIZE - 1] = '\n';
 	put_peers(files, code.addresses, &peers);
-	join_files_write(files, &(struct join_content){.secret = bytes_of(secret, sizeof secret), .peers = buffer_bytes(&peers)});
+	join_files_write(files,
+		&(struct join_content){.secret = bytes_of(secret, sizeof secret), .peers = buffer_bytes(&peers)});
 	buffer_fini(&peers);
 	memory_wipe(secret, sizeof secret);
 	memory_wipe(&code, sizeof code);

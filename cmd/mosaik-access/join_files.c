@@ -131,8 +131,8 @@ void join_files_of_user(struct join_files *out)
 	char target[PATH_MAX];
 
 	if (state_directory_lock(user->directory) < 0)
-		fail(errno == EWOULDBLOCK ? EXIT_TEMPORARY : EXIT_IO, "storage", NULL, "cannot write to '%s': %s", user->directory,
-			errno == EWOULDBLOCK ? "another process is writing there" : strerror(errno));
+		fail(errno == EWOULDBLOCK ? EXIT_TEMPORARY : EXIT_IO, "storage", NULL, "cannot write to '%s': %s",
+			user->directory, errno == EWOULDBLOCK ? "another process is writing there" : strerror(errno));
 	*out = (struct join_files){.network = own, .peers = own, .place = JOIN_USER};
 	set_path(&out->peers, realpath(user->path, target) ? target : user->path, ""); /* a symbolic link stays one */
 	snprintf(out->learned_peers, sizeof out->learned_peers, "%s/" LEARNED_PEERS_NAME, user->directory);
@@ -230,7 +230,7 @@ static void write_file(const struct join_file *file, struct bytes content)
 			.prepare = file->user == (uid_t)-1 ? NULL : set_owner,
 			.context = file});
 	if (error != 0)
-		fail(EXIT_IO, "storage", NULL, "cannot write '%s': %s; repeat this command, for an invitation while invite is still waiting",
+		fail(EXIT_IO, "storage", NULL, "cannot write '%s': %s; repeat this command before an invitation expires",
 			file->path, strerror(error));
 }
 

@@ -44,7 +44,7 @@ static void open_log(const struct bootstrap_settings *settings, struct detach_lo
 	char home[STATE_PATH_SIZE];
 
 	if (!settings->data && !state_path(&settings->common.network, NULL, home))
-		fail(EXIT_CONFIG, "storage", NULL, "--detach needs a directory for its log, and there is no home directory: use --data DIR");
+		fail(EXIT_CONFIG, "storage", NULL, "there is no home directory for the log: use --data DIR");
 	const char *directory = settings->data ? settings->data : home;
 	int error = settings->data ? directory_make_all(directory) : directory_make_in_home(directory);
 
@@ -52,7 +52,8 @@ static void open_log(const struct bootstrap_settings *settings, struct detach_lo
 		error = directory_join(directory, DETACH_LOG_NAME, log->path);
 	log->fd = error == 0 ? open(log->path, O_RDWR | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
 	if (log->fd < 0)
-		fail(EXIT_IO, "storage", NULL, "cannot write '%s/" DETACH_LOG_NAME "': %s", directory, strerror(error ? error : errno));
+		fail(EXIT_IO, "storage", NULL, "cannot write '%s/" DETACH_LOG_NAME "': %s", directory,
+			strerror(error ? error : errno));
 }
 
 /* It fails if another daemon shares the log, or without locks. A later start then meets the lock of the key file. */

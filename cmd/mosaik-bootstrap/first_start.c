@@ -84,7 +84,11 @@ static void write_file(const char *name, struct bytes content)
 {
 	const char *directory = host_config_user()->directory;
 	int error = file_replace(directory,
-		&(struct file_replacement){.name = name, .temporary = ".new", .mode = 0600, .is_synced = true, .content = content});
+		&(struct file_replacement){.name = name,
+			.temporary = ".new",
+			.mode = 0600,
+			.is_synced = true,
+			.content = content});
 
 	if (error != 0)
 		fail(EXIT_IO, "storage", NULL, "cannot write '%s/%s': %s", directory, name, strerror(error));
@@ -137,7 +141,8 @@ static void create_files(const struct user_config *user, const struct common *co
 			user->secret, user->directory);
 		write_file(USER_CONFIG_NAME, bytes_of_text(text));
 		if (!common->quiet)
-			inform("created a network, with its secret in '%s' and its configuration in '%s'", user->secret, user->path);
+			inform("created a network, with its secret in '%s' and its configuration in '%s'", user->secret,
+				user->path);
 	}
 	close(lock);
 }

@@ -1,9 +1,9 @@
 /*
  * first_start.h - the daemon and the user's configuration file (host_config.h). A start that finds none creates a network.
  *
- * A new secret has no other history, so that start bootstraps the pool and the lock group alone and at once. An empty marker file
- * carries this permission. It is written before the secret, so an interrupted start can be repeated, and it is removed as soon as
- * the groups have a history. From then on, the line require-expect lets a daemon with an empty disk only join.
+ * A new secret has no other history, so that start bootstraps the pool and the lock group alone and at once. An empty marker
+ * file carries this permission. It is written before the secret, so an interrupted start can be repeated. It is removed as
+ * soon as the groups have a history. From then on, the line require-expect lets a daemon with an empty disk only join.
  */
 #ifndef BOOTSTRAP_FIRST_START_H
 #define BOOTSTRAP_FIRST_START_H
@@ -25,8 +25,8 @@ struct first_start {
 };
 
 /*
- * Call it before config_path. If nothing else names a network, it sets MOSAIK_CONFIG to the user's file, which it creates if the
- * options permit. Returns whether it set the variable. Exits after an error.
+ * Call it before config_path. If nothing else names a network, it sets MOSAIK_CONFIG to the user's file, which it creates if
+ * the options permit. Returns whether it set the variable. Exits after an error.
  */
 bool first_start_choose_config(int argc, char **argv);
 /* For a daemon with the user's file, after options_parse. In FIRST_START_FOUNDING, it has set settings->expect to 1. */

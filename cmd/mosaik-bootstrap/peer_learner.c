@@ -73,7 +73,8 @@ static void dial_absent(const struct learned_peers *peers, msec now, struct node
 	for (size_t i = 0; i < peers->count; i++) {
 		struct dial dial = peers->peer[i];
 
-		if (id_equal(&dial.peer, &node_catalog(node)->self) || (registry && group_role_is_connected(registry, &dial.peer)))
+		if (id_equal(&dial.peer, &node_catalog(node)->self) ||
+			(registry && group_role_is_connected(registry, &dial.peer)))
 			continue;
 		dial.peer = (struct id){};
 		node_add_hint(node, now, &dial);

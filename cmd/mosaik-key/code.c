@@ -18,11 +18,12 @@
 
 static_assert(DIAL_ADDRESSES_MAX * ADDRESS_TEXT_SIZE <= CODE_ADDRESSES_SIZE);
 
-/* Returns the card's address of this rank among those that are routable, or among those on loopback. NULL: there is none. */
+/* Returns the card's routable or loopback address of this rank, or NULL. */
 static const struct address *address_at(const struct card *card, size_t rank, bool is_loopback)
 {
 	for (size_t i = 0; i < card->address_count; i++)
-		if (!address_is_through(&card->address[i]) && address_is_loopback(&card->address[i]) == is_loopback && rank-- == 0)
+		if (!address_is_through(&card->address[i]) && address_is_loopback(&card->address[i]) == is_loopback &&
+			rank-- == 0)
 			return &card->address[i];
 	return NULL;
 }
@@ -51,7 +52,8 @@ static int print_code(const struct id *network, const struct dial *daemons)
 
 	for (size_t i = 0, used = 0; i < daemons->count; i++) {
 		address_format(&daemons->address[i], address);
-		used += (size_t)snprintf(code.addresses + used, sizeof code.addresses - used, "%s%s", i > 0 ? "," : "", address);
+		used += (size_t)snprintf(code.addresses + used, sizeof code.addresses - used, "%s%s", i > 0 ? "," : "",
+			address);
 	}
 	code_format(&code, &text);
 	buffer_append(&text, bytes_of_text("\n"));
@@ -67,7 +69,8 @@ static int answer(struct catalog_client *client)
 	const bool is_listed = catalog_client_fetch_until(client, catalog_client_now(client) + ANSWER_TIMEOUT);
 
 	if (access_is_enforcing(node_access(client->node)) || client->is_refused) {
-		report("not-allowed", NULL, "this network enforces host certificates, which a code cannot give; use 'mosaik access invite'");
+		report("not-allowed", NULL,
+			"a code gives no host certificate, which this network needs; use 'mosaik access invite'");
 		client->is_refused = true;
 		return EXIT_REFUSED;
 	}
@@ -77,7 +80,8 @@ static int answer(struct catalog_client *client)
 	const struct dial daemons = routable.count > 0 ? routable : list_daemons(catalog_client_catalog(client), true);
 
 	if (daemons.count == 0) {
-		report("no-peer", NULL, "the network has no daemon with an address; start one with 'mosaik bootstrap --detach'");
+		report("no-peer", NULL,
+			"the network has no daemon with an address; start one with 'mosaik bootstrap --detach'");
 		return EXIT_UNAVAILABLE;
 	}
 	if (routable.count == 0)

@@ -4,11 +4,11 @@
 #include "core/base/minmax.h"
 #include "tests/sim/pool_sim.h"
 
-constexpr size_t OPENING_MAX = 3;
-constexpr msec OPEN_TIME_MAX = 150;
-constexpr msec SLOW_OPEN_TIME = HEALTH_PATIENCE + 1000;
-constexpr msec MARKER_TIME_MAX = 200;
-constexpr msec BACKOFF_MAX = 300000;
+static constexpr size_t OPENING_MAX = 3;
+static constexpr msec OPEN_TIME_MAX = 150;
+static constexpr msec SLOW_OPEN_TIME = HEALTH_PATIENCE + 1000;
+static constexpr msec MARKER_TIME_MAX = 200;
+static constexpr msec BACKOFF_MAX = 300000;
 
 static struct sim_pool_host *host_of(const struct replica_life *life)
 {

@@ -1,10 +1,10 @@
 /* drain_control.c - see drain_control.h. */
 #include "stores/hosting/drain_control.h"
 
-constexpr msec POLL_IDLE = 1000;
-constexpr msec POLL_BUSY = 100;
-constexpr msec SETTLE_WAIT = HEALTH_DELAY_MAX; /* for which a request waits for a leader, answers, or a store to open */
-constexpr msec STUCK_AFTER = 5000; /* after which an unfinished drain is a fault */
+static constexpr msec POLL_IDLE = 1000;
+static constexpr msec POLL_BUSY = 100;
+static constexpr msec SETTLE_WAIT = HEALTH_DELAY_MAX; /* for which a request waits for a leader, answers, or a store to open */
+static constexpr msec STUCK_AFTER = 5000; /* after which an unfinished drain is a fault */
 
 static bool is_request(enum drain_marker marker)
 {

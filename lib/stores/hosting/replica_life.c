@@ -5,7 +5,7 @@
 #include "core/base/memory_account.h"
 #include "core/base/minmax.h"
 
-constexpr msec ROOM_CHECK_EVERY = 10000; /* for a replica that did not fit */
+static constexpr msec ROOM_CHECK_EVERY = 10000; /* for a replica that did not fit */
 
 static const struct backoff open_backoff = {.min = LIFE_RETRY_MIN, .max = 300000, .growth_percent = 100};
 

@@ -55,7 +55,7 @@ struct consume_process {
 	msec subscribed_at; /* of the last subscription */
 	msec finished_at; /* when it stopped reading; 0: it has not */
 	msec due; /* of its next turn */
-	unsigned spins; /* turns in a row after which it could not sleep */
+	unsigned spins; /* turns in a row that asked for another at once */
 };
 
 void consume_workload_expect(struct consume_workload *workload, bool holds, const char *failure);

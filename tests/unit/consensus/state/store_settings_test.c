@@ -87,7 +87,8 @@ static void values_outside_their_row_are_invalid(void **state)
 	settings.replicas = 3;
 	assert_int_equal(store_settings_invalid(&settings, "pqueue"), 0);
 	assert_int_equal(store_settings_invalid(&settings, "map"),
-		SETTING_BIT(SETTING_CAPACITY) | SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF));
+		SETTING_BIT(SETTING_CAPACITY) | SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF) |
+			SETTING_BIT(SETTING_KEEP_DONE));
 	assert_int_equal(store_settings_invalid(&settings, "group"), settings.named);
 	settings.replicas = 2;
 	settings.quota = SETTING_QUOTA_MIN - 1;

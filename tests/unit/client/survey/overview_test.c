@@ -217,7 +217,8 @@ static void a_failed_schedule_is_a_problem_and_delayed_jobs_are_counted(void **s
 	item.group.jobs_delayed = 5;
 	overview_add_item(&network.overview, &node, &item);
 	overview_end_report(&network.overview, &node, true);
-	((struct overview_store *)id_table_get(&network.overview.stores, &queue))->listed = memory_copy_text("pqueue jobs u64:str:str");
+	((struct overview_store *)id_table_get(&network.overview.stores, &queue))->listed = memory_copy_text(
+		"pqueue jobs u64:str:str");
 	overview_judge(&network.overview, NULL, 0);
 	assert_int_equal(network.overview.backlogs.count, 1);
 	assert_int_equal(backlogs_ready(&network.overview.backlogs.row[0]), 3);

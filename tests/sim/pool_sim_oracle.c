@@ -77,6 +77,8 @@ static enum sim_excuse excuse_sole_voter(const struct sim_pool_host *host, size_
 	const struct sim_entry *last = host->disk.directory[n].last;
 	const struct sim_notice *recorded = &host->sim->store[n].recorded;
 
+	if (last && last->is_recovery) /* its disk is that of the first start after `recover`, which needs no read */
+		return EXCUSE_RECOVERED;
 	if (host->read_history == 0)
 		return EXCUSE_NONE;
 	return recorded->registry == host->read_history && recorded->configuration > (last ? last->index : 0)

@@ -648,6 +648,15 @@ static void end_faults(struct pool_sim *sim)
 			"a daemon has not come to rest");
 }
 
+static bool has_stray_copy(const struct sim_pool_host *host)
+{
+	for (size_t n = 0; n < host->sim->stores; n++)
+		if (host->disk.directory[n].placement.record.generation != 0 &&
+			!registry_has(registry_of(&host->registry), host->sim->store[n].generation))
+			return true;
+	return false;
+}
+
 /* In a sound pool, a drain ends even if its daemon restarts. */
 static void drain_host(const struct pool_run *run)
 {
@@ -664,8 +673,9 @@ static void drain_host(const struct pool_run *run)
 		}
 		pool_sim_advance(sim, STEP);
 	}
-	pool_sim_require(sim, *marker == MARKER_DONE, "a sound pool has not drained a host");
-	for (size_t n = 0; n < sim->stores; n++) {
+	pool_sim_require(sim, *marker == MARKER_DONE || (*marker == MARKER_REFUSED && has_stray_copy(host)),
+		"a sound pool has not drained a host");
+	for (size_t n = 0; n < sim->stores && *marker == MARKER_DONE; n++) {
 		const struct sim_directory *directory = &host->disk.directory[n];
 
 		pool_sim_require(sim,

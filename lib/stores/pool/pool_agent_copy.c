@@ -15,7 +15,8 @@ struct pool_copy *pool_agent_new_copy(struct pool_agent *agent, const struct poo
 		.stray_since = MSEC_NEVER,
 		.suspect_since = MSEC_NEVER,
 		.behind_since = MSEC_NEVER};
-	copy->maturity = placement->is_founder ? COPY_IS_ESTABLISHED : COPY_IS_UNINSPECTED;
+	/* A founder that restarts without a history may have missed the bootstrap, and then fetches like any new copy. */
+	copy->maturity = placement->is_founder && phase == COPY_CREATING ? COPY_IS_ESTABLISHED : COPY_IS_UNINSPECTED;
 	number_table_put(&agent->copies, placement->record.generation, copy);
 	return copy;
 }

@@ -22,6 +22,7 @@
 #include "program/options/secret_output.h"
 #include "mesh/tickets/jwt.h"
 #include "io/keys/key.h"
+#include "io/locate/mdns_child.h"
 
 #define SECRET_INPUT_SIZE 256   /* 64 digits, also in UTF-16, and room to notice that there are more */
 
@@ -189,23 +190,33 @@ void ticket_run(const struct key_settings *settings, char **operand, struct keyp
 	print_ticket(settings, pair, &subject);
 }
 
-/* The environment may already name the file that `network` is about to create, so only `code` gets the common options. */
-static struct command command_for(char **argv)
+/*
+ * The environment may already name the file that `network` is about to create, so only `code` gets the common options. If
+ * another subcommand has one on its command line, they stay, so that it is refused like any option that does not apply.
+ */
+static struct command command_for(int argc, char **argv)
 {
 	struct command chosen = command;
-	const struct key_row *verb = NULL;
+	struct key_settings typed = settings_defaults;
+	const struct common *common = &typed.common;
+	const size_t size = ((size_t)argc + 1) * sizeof *argv;
+	char **words = memcpy(memory_new(size), argv, size); /* parsing reorders them */
+	const int first = options_parse_words(&command, argc, words, &typed);
+	const struct key_row *verb = (const void *)options_find_subcommand(&command, words[first]);
 
-	for (char **word = argv + 1; *word && !verb; word++)
-		verb = (const void *)options_find_subcommand(&command, *word);
-	if (verb && verb->run != code_run)
+	if ((!verb || verb->run != code_run) && !common->network_text && !common->network_file && common->peers.count == 0 &&
+		!common->bind_text && !common->no_local && !common->discover && !common->quiet && common->verbose == 0)
 		chosen.common = NULL;
+	options_free(&command, &typed);
+	memory_free(words);
 	return chosen;
 }
 
 int main(int argc, char **argv)
 {
 	struct key_settings settings = settings_defaults;
-	const struct command chosen = command_for(argv);
+	const bool is_mdns_child = argc == 2 && strcmp(argv[1], MDNS_CHILD_ARGUMENT) == 0;
+	const struct command chosen = is_mdns_child ? command : command_for(argc, argv);
 	int first = options_parse(&chosen, argc, argv, &settings), count = argc - first - 1;
 	const struct key_row *verb = (const void *)options_subcommand(&command, argv[first]);
 	struct keypair pair;

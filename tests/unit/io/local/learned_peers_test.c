@@ -16,7 +16,7 @@
 /* port 0: the member is down. */
 static struct dial member(uint8_t key, uint16_t port)
 {
-	struct dial dial = {.peer = {{key}}, .count = port != 0};
+	struct dial dial = {.peer = {{key, 7}}, .count = port != 0};
 
 	assert_int_equal(address_parse("192.0.2.1:1", &dial.address[0]), OK);
 	dial.address[0].port = port;

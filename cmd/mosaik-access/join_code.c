@@ -22,7 +22,7 @@ static void refuse_other_network(const struct join_files *files, const struct id
 		return;
 	if (files->place == JOIN_USER)
 		fail(EXIT_CONFIG, "code", NULL,
-			"'%s' has the secret of another network; to leave that network and its stores, "
+			"'%s' has the secret of another network; to leave it and its stores, "
 			"stop its daemon, and move that file and '%s' away",
 			files->network.path, files->peers.path);
 	fail(EXIT_CONFIG, "code", NULL, "'%s' has the secret of another network; %s", files->network.path,

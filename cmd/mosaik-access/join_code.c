@@ -30,8 +30,8 @@ static void refuse_other_network(const struct join_files *files, const struct id
 }
 
 /*
- * A daemon gets each address as a peer, so that it dials all of them. A lock client counts the lines of a peers file as servers,
- * and a code does not tell which addresses belong to one daemon, so there they stay one line.
+ * A daemon gets each address as a peer, so that it dials all of them. A lock client counts the lines of a peers file as
+ * servers, and a code does not tell which addresses belong to one daemon, so there they stay one line.
  */
 static void put_peers(const struct join_files *files, const char *addresses, struct buffer *out)
 {

@@ -549,6 +549,8 @@ static void check_job(struct outcome_world *world, uint8_t key)
 	require(world, !is_done || bytes_equal(record.text, bytes_of(&job->result, sizeof job->result)), "a result differs");
 	require(world, (found.outcome == OUTCOME_NOTHING) == (job->state == JOB_IS_ABSENT), "a job appears or vanishes");
 	require(world, record.every == job->plan.every, "a schedule has changed");
+	require(world, !job_record_is_plan(&record) || record.phase != PLAN_WAITING || status.ready_at == record.next_at,
+		"a waiting job has lost its absolute time");
 	require(world, record.every == 0 || status.phase != PQUEUE_HAS_FAILED, "a failure stops a schedule");
 	world->count[FAILED_RUNS] += record.every > 0 && record.ending == JOB_ENDED_FAILED;
 }

@@ -24,14 +24,14 @@ keep() { serve "$@" && mosaik pqueue edit jobs --keep-done 1h -w "$(scaled 20)";
 	run -1 mosaik pqueue result jobs b -w 1h
 	run -64 mosaik pqueue work jobs --reply --batch 2 -- cat
 
-	background mosaik pqueue result jobs a -w "$(scaled 60)" >result
+	background mosaik pqueue result jobs a -w "$(scaled 60)" >printed
 	mosaik pqueue work jobs --reply -c 1 -- sh -c 'tr a-z A-Z; printf "\0\377"'
 	wait "$pid"
-	printf 'HELLO\n\0\377' | cmp - result
+	printf 'HELLO\n\0\377' | cmp - printed
 	has_len 0 && has_len 1 --done
 	shows a state,try 'done 1'
 	[ "$(mosaik pqueue get jobs a)" = $'1\ta\thello' ]
-	[ "$(mosaik pqueue ls jobs --done -j | jq -r .result_b64)" = "$(base64 <result)" ]
+	[ "$(mosaik pqueue ls jobs --done -j | jq -r .result_b64)" = "$(base64 <printed)" ]
 	mosaik pqueue wait jobs a --absent
 	[ "$(mosaik pqueue push jobs 1 a other --if-absent -j)" = '{"added":false}' ]
 	[ "$(mosaik pqueue push jobs 1 a other -j)" = '{"added":true}' ]
@@ -135,17 +135,17 @@ keep() { serve "$@" && mosaik pqueue edit jobs --keep-done 1h -w "$(scaled 20)";
 		shows "every-$name" state,ready_at,status,last_error "delayed 2200-01-01T00:00:00Z 3 $name"
 		shows "at-$name" ready_at 2200-01-01T00:00:00Z
 	done
-	mosaik pqueue dump jobs >dump
-	[ "$(wc -l <dump)" = 6 ]
+	mosaik pqueue dump jobs >dumped
+	[ "$(wc -l <dumped)" = 6 ]
 
 	mosaik pqueue create copy -q --replicas 1
-	run -78 mosaik pqueue load copy <dump
+	run -78 mosaik pqueue load copy <dumped
 	mosaik pqueue edit copy --keep-done 3650d
-	mosaik pqueue load copy --replace <dump
-	mosaik pqueue dump copy | cmp - dump
+	mosaik pqueue load copy --replace <dumped
+	mosaik pqueue dump copy | cmp - dumped
 
 	mosaik pqueue destroy jobs --force
 	mosaik backup restore --create --all saved
 	eventually is_dated every-late failed_at
-	mosaik pqueue dump jobs | jq -c 'del(.mosaik.finished_at)' | cmp - <(jq -c 'del(.mosaik.finished_at)' dump)
+	mosaik pqueue dump jobs | jq -c 'del(.mosaik.finished_at)' | cmp - <(jq -c 'del(.mosaik.finished_at)' dumped)
 }

@@ -28,7 +28,10 @@ static size_t number_of(const struct consume *consume, const struct runner_slot 
 
 static struct runner_record *first_record(const struct runner_slot *slot)
 {
-	return queue_first(&slot->records, sizeof(struct runner_record));
+	struct runner_record *record = queue_first(&slot->records, sizeof *record);
+
+	ASSERT(record != NULL);
+	return record;
 }
 
 /* Returns the number of records that end together with the first one of the slot. */

@@ -256,7 +256,11 @@ static void check_plain_success(struct consume_world *world, const struct consum
 	const struct consume_options *options = &machine->options;
 	uint64_t first = options->subscription.from.kind == ORIGIN_RECORD ? 0 : process->first, end = first, count = 0;
 
-	while (end < world->total && (process->has_processed[end] || is_excluded(world, end)))
+	/* Without --from, the producer leaves out the records that a predecessor has acknowledged. */
+	const bool *is_done = options->subscription.from.kind == ORIGIN_USUAL ? world->workload.is_processed
+									      : process->has_processed;
+
+	while (end < world->total && (is_done[end] || is_excluded(world, end)))
 		count += process->has_processed[end++];
 	expect(world, count == machine->records, "status 0 hides a missed record");
 	if (has_ended_idle(machine))

@@ -79,6 +79,8 @@ static enum sim_excuse excuse_sole_voter(const struct sim_pool_host *host, size_
 
 	if (last && last->is_recovery) /* its disk is that of the first start after `recover`, which needs no read */
 		return EXCUSE_RECOVERED;
+	if (host->disk.directory[n].placement.record.generation == 0) /* a serve line has no record to read */
+		return EXCUSE_ROLLED_BACK;
 	if (host->read_history == 0)
 		return EXCUSE_NONE;
 	return recorded->registry == host->read_history && recorded->configuration > (last ? last->index : 0)
@@ -331,7 +333,8 @@ void pool_oracle_on_set_aside(struct sim_pool_host *host, size_t n)
 	host->sim->tally.leftovers++;
 	(void)keep(&host->sim->store[n], host->disk.directory[n].last);
 	pool_sim_require(host->sim,
-		host->sim->store[n].origin == ORIGIN_RETIRED || host->sim->store[n].is_doomed || !is_needed(host, n),
+		host->sim->store[n].origin == ORIGIN_RETIRED || host->sim->store[n].is_doomed ||
+			host->sim->store[n].is_destroyed || !is_needed(host, n),
 		"the copy of a voter was set aside");
 }
 

@@ -24,13 +24,13 @@ static void set_fault(const struct pool_archives *archives, size_t number, const
 }
 
 /* What the data directory holds beside its stores. */
-struct leftovers {
+struct archives_found {
 	struct number_table owners; /* of archives; see pool_file_find_owner */
 	size_t kept; /* directories */
 	char first[NAME_MAX + 1]; /* of those, by name */
 };
 
-static void find_leftovers(const char *data, struct leftovers *out)
+static void find_leftovers(const char *data, struct archives_found *out)
 {
 	DIR *listing = opendir(data);
 	const struct dirent *entry;
@@ -47,7 +47,7 @@ static void find_leftovers(const char *data, struct leftovers *out)
 		closedir(listing);
 }
 
-static void report_kept(const struct pool_archives *archives, const struct leftovers *found)
+static void report_kept(const struct pool_archives *archives, const struct archives_found *found)
 {
 	char more[sizeof " (and 18446744073709551615 more)"] = "", text[2 * ENTRY_NAME_MAX];
 
@@ -86,7 +86,7 @@ void pool_archives_on_disk(struct pool_archives *archives, msec now)
 void pool_archives_turn(struct pool_archives *archives, msec now, const struct registry *registry)
 {
 	const size_t before = archives->reported;
-	struct leftovers found = {0};
+	struct archives_found found = {0};
 	struct pool_record record;
 
 	if (now < archives->list_at)

@@ -8,6 +8,7 @@
 #define NODE_PREFETCH_H
 
 #include "core/base/breaker.h"
+#include "node/solo.h"
 #include "node/node.h"
 
 /* Zero-initialised is empty and valid. */

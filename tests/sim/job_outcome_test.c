@@ -1,5 +1,5 @@
 /*
- * job_outcome_test.c - done jobs, results and schedules of a queue with three replicas and their clocks; see "Jobs" in README.md.
+ * job_outcome_test.c - done jobs, results and schedules of a queue on three replicas with clocks; see "Jobs" in README.md.
  *
  * The members share one log without delay. What varies is who leads, which clocks each member knows, and what a snapshot or a
  * backup has preserved.

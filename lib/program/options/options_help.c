@@ -77,7 +77,7 @@ static void print_lines(const char *text, int indent)
 }
 
 /* A page of the help. */
-struct page {
+struct help_page {
 	const struct command *command;
 	const struct option_rows *rows;
 	const struct subcommand *verb;   /* NULL: the whole program */
@@ -97,7 +97,7 @@ static void print_name(size_t *column, const char *prefix, const char *name)
 	*column += size;
 }
 
-static bool is_described(const struct page *page, size_t index)
+static bool is_described(const struct help_page *page, size_t index)
 {
 	const char *name = page->rows->row[index]->name;
 
@@ -109,7 +109,7 @@ static bool is_described(const struct page *page, size_t index)
 }
 
 /* Prints the heading only if an option follows it. Returns whether it has. */
-static bool print_options(const struct page *page, const char *heading, size_t first, size_t end)
+static bool print_options(const struct help_page *page, const char *heading, size_t first, size_t end)
 {
 	for (size_t i = first; i < end; i++) {
 		struct option_row row;
@@ -128,7 +128,7 @@ static bool print_options(const struct page *page, const char *heading, size_t f
 	return *heading == '\0';
 }
 
-static void print_short_options(const struct page *page)
+static void print_short_options(const struct help_page *page)
 {
 	bool has_heading = print_options(page, "\nOptions:\n", 0, page->rows->count);
 	size_t column = 0;
@@ -192,7 +192,7 @@ static void print_verb(const struct command *command, const struct subcommand *v
 void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb,
 	enum help_length length)
 {
-	const struct page page = {command, rows, verb, length};
+	const struct help_page page = {command, rows, verb, length};
 	int program = (int)strcspn(command->name, " ");
 
 	if (verb)

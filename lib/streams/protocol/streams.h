@@ -110,7 +110,6 @@
 #include "streams/records/picking.h"
 #include "streams/protocol/producer.h"
 #include "streams/protocol/rewind.h"
-#include "streams/protocol/solo.h"
 #include "streams/ledger/ranges.h"
 #include "streams/records/records.h"
 #include "core/wire/stamp.h"

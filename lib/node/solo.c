@@ -1,5 +1,5 @@
 /* solo.c - see solo.h. */
-#include "streams/protocol/solo.h"
+#include "node/solo.h"
 
 #include "streams/protocol/stream_wire.h"
 #include "streams/protocol/streams.h"

@@ -6,8 +6,8 @@
  *
  *      SHARING --- not idle ---> DRAINING --- idle ---> REQUESTING --- the record arrives ---> RUNNING --- idle ---> SHARING
  */
-#ifndef STREAMS_SOLO_H
-#define STREAMS_SOLO_H
+#ifndef NODE_SOLO_H
+#define NODE_SOLO_H
 
 #include "core/base/machine.h"
 

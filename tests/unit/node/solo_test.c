@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "streams/protocol/solo.h"
+#include "node/solo.h"
 #include "streams/protocol/stream_wire.h"
 #include "streams/protocol/streams.h"
 

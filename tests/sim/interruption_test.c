@@ -14,7 +14,7 @@
 #include "core/base/minmax.h"
 #include "client/publish/publisher.h"
 #include "streams/protocol/rewind.h"
-#include "node/solo.h"
+#include "client/consume/solo.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_journal.h"

@@ -15,7 +15,7 @@
 #include "core/base/minmax.h"
 #include "core/work/batch_rule.h"
 #include "node/node_internal.h"
-#include "node/solo.h"
+#include "client/consume/solo.h"
 #include "streams/protocol/streams_internal.h"
 #include "tests/sim/checkpoint_edit.h"
 #include "tests/sim/seed_runner.h"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "node/prefetch.h"
+#include "client/consume/prefetch.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_journal.h"

@@ -20,7 +20,7 @@
 #include "client/consume/acks.h"
 #include "client/consume/batch_queue.h"
 #include "client/consume/consume_driver.h"
-#include "node/prefetch.h"
+#include "client/consume/prefetch.h"
 #include "stores/jobs/send_ahead.h"
 
 /* The exit statuses that the machine chooses, besides 128 plus a signal. They have the values of enum exit_status. */

@@ -1,5 +1,5 @@
 /* prefetch.c - see prefetch.h. */
-#include "node/prefetch.h"
+#include "client/consume/prefetch.h"
 
 #include "core/base/check.h"
 #include "streams/protocol/stream_wire.h"

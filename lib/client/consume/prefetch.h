@@ -4,11 +4,11 @@
  * The member joins with more room than it has commands, so the producer needs no new message. A record that waits here uses no
  * attempt: the member returns it as TASK_NOT_STARTED, and a crash counts only for a record that the member held alone.
  */
-#ifndef NODE_PREFETCH_H
-#define NODE_PREFETCH_H
+#ifndef CONSUME_PREFETCH_H
+#define CONSUME_PREFETCH_H
 
 #include "core/base/breaker.h"
-#include "node/solo.h"
+#include "client/consume/solo.h"
 #include "node/node.h"
 
 /* Zero-initialised is empty and valid. */

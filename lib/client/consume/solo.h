@@ -6,8 +6,8 @@
  *
  *      SHARING --- not idle ---> DRAINING --- idle ---> REQUESTING --- the record arrives ---> RUNNING --- idle ---> SHARING
  */
-#ifndef NODE_SOLO_H
-#define NODE_SOLO_H
+#ifndef CONSUME_SOLO_H
+#define CONSUME_SOLO_H
 
 #include "core/base/machine.h"
 

@@ -1,5 +1,5 @@
 /* solo.c - see solo.h. */
-#include "node/solo.h"
+#include "client/consume/solo.h"
 
 #include "streams/protocol/stream_wire.h"
 #include "streams/protocol/streams.h"

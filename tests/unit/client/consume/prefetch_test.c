@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "node/prefetch.h"
+#include "client/consume/prefetch.h"
 #include "streams/protocol/stream_wire.h"
 
 static struct solo solo;

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/solo.h"
+#include "client/consume/solo.h"
 #include "streams/protocol/stream_wire.h"
 #include "streams/protocol/streams.h"
 

@@ -148,6 +148,13 @@ static int report_mismatch(enum backup_match match, const struct backup_store *s
 
 /* ---- one store ---- */
 
+static int report_not_empty(const char *kind, const char *name, uint64_t entries)
+{
+	report("not-empty", NULL, "%s '%s' has %" PRIu64 " entr%s; to erase its writes since the backup, name it, or add --force",
+		kind, name, entries, entries == 1 ? "y" : "ies");
+	return EXIT_DATA;
+}
+
 static int report_refusal(const struct remote *remote, const struct backup_restore *restore, const char *kind, const char *name)
 {
 	const struct store_settings lifted = {.named = SETTING_BIT(SETTING_CAPACITY)};
@@ -164,6 +171,8 @@ static int report_refusal(const struct remote *remote, const struct backup_resto
 		report("superseded", NULL, "another restore of %s '%s' has begun, or this one was idle for %d s", kind, name,
 			STAGING_TIMEOUT / 1000);
 		return EXIT_TEMPORARY;
+	case STAGING_NOT_EMPTY:
+		return report_not_empty(kind, name, restore->count);
 	case STAGING_ONCE_SET:
 		report("set-before", NULL, "%s '%s' is set, and the backup differs", kind, name);
 		return EXIT_DATA;
@@ -286,12 +295,7 @@ static int check_loss(const struct job *job, struct remote *remote, const struct
 
 	if (error != OK)
 		return remote_outcome(remote, error);
-	if (info.entries == 0)
-		return EXIT_YES;
-	report("not-empty", NULL,
-		"%s '%s' has %" PRIu64 " entr%s; to erase its writes since the backup, name it, or add --force",
-		collection_kind_name(saved->shape.kind), saved->name, info.entries, info.entries == 1 ? "y" : "ies");
-	return EXIT_DATA;
+	return info.entries == 0 ? EXIT_YES : report_not_empty(collection_kind_name(saved->shape.kind), saved->name, info.entries);
 }
 
 /* Returns the status of check_loss. It checks again before the commit, because a client may write during a long upload. */
@@ -322,6 +326,8 @@ static int restore_into(const struct job *job, struct remote *remote, const stru
 
 	key_random(&random);
 	backup_restore_init(&restore, saved, &random.public_key);
+	if (!backup_may_erase(&job->request) && remote_has_capabilities(remote, SKILL_V0_9))
+		backup_restore_keep_entries(&restore);
 	int status = send_all(job, remote, saved, &restore);
 
 	if (restore.effect == RESTORE_REPLACED) {

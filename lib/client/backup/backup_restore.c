@@ -94,6 +94,11 @@ void backup_restore_init(struct backup_restore *restore, const struct backup_sto
 	staging_begin(&restore->command, &restore->upload);
 }
 
+void backup_restore_keep_entries(struct backup_restore *restore)
+{
+	restore->upload.only_fills = true;
+}
+
 void backup_restore_fini(struct backup_restore *restore)
 {
 	buffer_fini(&restore->command);
@@ -116,6 +121,11 @@ msec backup_restore_reply(struct backup_restore *restore, msec now, const struct
 		error = ERROR_MALFORMED;
 	} else if (error == OK) {
 		on_result(restore, &result, reply->position);
+		return now;
+	}
+	if (error == ERROR_OLDER_MEMBER && restore->step == RESTORE_STEP_COMMIT && restore->upload.only_fills) {
+		restore->upload.only_fills = false; /* until end-upgrade, only the caller's own check protects the content */
+		next_command(restore);
 		return now;
 	}
 	if (error == ERROR_NO_CAPACITY) {

@@ -56,6 +56,8 @@ uint64_t backup_restore_space(uint64_t size, uint64_t used);
 bool backup_restore_has_records(const struct backup_store *store);
 /* store->content must outlive the restore. id: random. */
 void backup_restore_init(struct backup_restore *restore, const struct backup_store *store, const struct id *id);
+/* Call it before the first reply, if the members have SKILL_V0_9. A store with entries then gives STAGING_NOT_EMPTY. */
+void backup_restore_keep_entries(struct backup_restore *restore);
 void backup_restore_fini(struct backup_restore *restore);
 /* Returns when to send restore->command. */
 msec backup_restore_reply(struct backup_restore *restore, msec now, const struct restore_reply *reply);

@@ -340,6 +340,8 @@ command_function *command_of(const struct kind *kind, uint64_t op)
 {
 	if (op < kind->command_count)
 		return kind->commands[op];
+	if (op == STAGING_FILL)
+		return staging_command(op);
 	if (op >= REVISION_STAMP && op < JOB_EXCHANGE)
 		return kind == &map_kind ? revision_command(op) : NULL;
 	if (op >= JOB_STAMP)

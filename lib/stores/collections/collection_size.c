@@ -245,6 +245,7 @@ static uint64_t of_command(struct estimate *estimate, uint64_t op, size_t size)
 		return of_added_jobs(estimate);
 	case STAGING_PART:
 		return size;
+	case STAGING_FILL:
 	case STAGING_COMMIT: /* short entries take far more than their part, so the store may be above its limit by now */
 		return staging_size(estimate->self->staging) > 0;
 	case MAP_INCREMENT:

@@ -60,7 +60,7 @@ void staging_part(struct buffer *out, struct staging_upload *upload, struct byte
 
 void staging_commit(struct buffer *out, const struct staging_upload *upload)
 {
-	command_head(out, STAGING_COMMIT, 2);
+	command_head(out, upload->only_fills ? STAGING_FILL : STAGING_COMMIT, 2);
 	cbor_put_id(out, &upload->id);
 	cbor_put_id(out, &upload->digest);
 }
@@ -76,6 +76,8 @@ enum staging_verdict staging_judge(enum collection_kind kind, const struct resul
 		return STAGING_ACCEPTED;
 	if (result->outcome == OUTCOME_NOTHING)
 		return is_repeated_commit ? STAGING_UNKNOWN : STAGING_DISCARDED;
+	if (result->outcome == OUTCOME_RANGE && result->count > 0)
+		return STAGING_NOT_EMPTY;
 	if (result->outcome == OUTCOME_MISMATCH)
 		return kind == COLLECTION_ONCE ? STAGING_ONCE_SET : STAGING_JOBS_RUNNING;
 	return result->outcome == OUTCOME_FULL ? STAGING_OVER_CAPACITY : STAGING_INVALID;
@@ -308,19 +310,22 @@ static void part(struct call *call)
 }
 
 /* Returns OUTCOME_DONE if the staged content may replace the visible one. */
-static struct result judge_commit(const struct collection *self, const struct id *digest)
+static struct result judge_commit(const struct collection *self, enum staging_op op, const struct id *digest)
 {
 	const struct staging *staging = self->staging;
 	uint64_t running = pqueue_running(self);
+	uint64_t entries = tree_count(&self->tree) + tree_count(&self->done.entries);
 
 	if (!id_equal(digest, &staging->received.digest) || blob_size(staging->carry) > 0)
 		return (struct result){.outcome = OUTCOME_RANGE};
+	if (op == STAGING_FILL && entries > 0)
+		return (struct result){.outcome = OUTCOME_RANGE, .count = entries};
 	if (running > 0 || changes_once(self, staging->hidden.self))
 		return (struct result){.outcome = OUTCOME_MISMATCH, .count = running};
 	return (struct result){.outcome = OUTCOME_DONE, .count = 1}; /* a repeated COMMIT has the count 0 */
 }
 
-static void commit(struct call *call)
+static void finish(struct call *call, enum staging_op op)
 {
 	struct id id = cbor_id(&call->in), digest = cbor_id(&call->in);
 	const struct staging *staging = staging_of(call->self, &id);
@@ -332,7 +337,7 @@ static void commit(struct call *call)
 		call_outcome(call, staging != NULL ? OUTCOME_DONE : OUTCOME_NOTHING, 0);
 		return;
 	}
-	result = judge_commit(call->self, &digest);
+	result = judge_commit(call->self, op, &digest);
 	call_answer(call, &result);
 	if (result.outcome != OUTCOME_DONE) {
 		close_staging(call->self); /* so that a delayed copy of this command cannot succeed after the refusal */
@@ -341,6 +346,16 @@ static void commit(struct call *call)
 	replace_content(call->self);
 	if (call->changes != NULL)
 		buffer_append(call->changes, STATE_CHANGE_RESET);
+}
+
+static void commit(struct call *call)
+{
+	finish(call, STAGING_COMMIT);
+}
+
+static void fill(struct call *call)
+{
+	finish(call, STAGING_FILL);
 }
 
 static void end(struct call *call)
@@ -359,6 +374,8 @@ command_function *staging_command(uint64_t op)
 {
 	static command_function *const commands[] = {begin, part, commit, end};
 
+	if (op == STAGING_FILL)
+		return fill;
 	return op >= STAGING_BEGIN && op <= STAGING_END ? commands[op - STAGING_BEGIN] : NULL;
 }
 

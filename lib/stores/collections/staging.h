@@ -4,6 +4,7 @@
  *      BEGIN  [45, id]                   creates the staging area, and discards that of any other restore
  *      PART   [46, id, number, bytes]    the next byte range of the saved items (state_ops.items); numbered from 0
  *      COMMIT [47, id, digest]           replaces the content. Watchers get a reset (STATE_CHANGE_RESET)
+ *      FILL   [128, id, digest]          the same, but only if the content is empty. It needs SKILL_V0_9
  *      END    [48, id]                   discards the staging area. The leader sends it after STAGING_TIMEOUT without progress
  *
  * COMMIT drops the entries that were saved under a lease, queues the jobs that were running, and restarts the remaining TTLs.
@@ -27,6 +28,7 @@ struct staging_upload {
 	struct id id;
 	uint64_t parts;   /* built so far */
 	bool has_records; /* set it if an item has a job record (outcomes/job_table.h); BEGIN then needs SKILL_V0_9 */
+	bool only_fills;  /* staging_commit builds FILL */
 	struct id digest; /* of those parts */
 };
 
@@ -42,6 +44,7 @@ enum staging_verdict {
 	STAGING_DISCARDED,    /* another restore has begun, or this one has timed out */
 	STAGING_UNKNOWN,      /* the same, but an earlier copy of the COMMIT may have succeeded */
 	STAGING_JOBS_RUNNING, /* result.count: how many */
+	STAGING_NOT_EMPTY,    /* FILL; result.count: the entries */
 	STAGING_ONCE_SET,     /* to another value */
 	STAGING_OVER_CAPACITY, /* result.count: the queue's capacity */
 	STAGING_INVALID       /* the parts are incomplete, or are not items of this collection */

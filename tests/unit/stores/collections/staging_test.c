@@ -130,6 +130,30 @@ static void the_content_changes_only_at_the_commit_and_leaves_no_trace(void **st
 	close_scene(scene);
 }
 
+static void filling_never_erases_an_entry(void **state)
+{
+	struct scene *scene = open_maps();
+	struct replicas *r = &scene->target;
+
+	(void)state;
+	upload(scene, 5);
+	scene->upload.only_fills = true;
+	assert_int_equal(commit(scene), OUTCOME_RANGE);
+	assert_int_equal(staging_judge(COLLECTION_MAP, &r->result, false), STAGING_NOT_EMPTY);
+	ASK(r, map_get, T("z"));
+	assert_value(r, "old");
+	map_clear(&r->command);
+	assert_int_equal(run(r), OUTCOME_DONE);
+	assert_int_equal(commit(scene), OUTCOME_NOTHING);
+	upload(scene, 5);
+	scene->upload.only_fills = true;
+	assert_int_equal(commit(scene), OUTCOME_DONE);
+	assert_int_equal(commit(scene), OUTCOME_DONE);
+	ASK(r, map_get, T("a"));
+	assert_value(r, "saved");
+	close_scene(scene);
+}
+
 static void repeated_commands_have_no_second_effect(void **state)
 {
 	struct scene *scene = open_maps();
@@ -461,6 +485,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_large_content_that_is_replaced_is_freed_in_steps),
 		cmocka_unit_test(the_content_changes_only_at_the_commit_and_leaves_no_trace),
+		cmocka_unit_test(filling_never_erases_an_entry),
 		cmocka_unit_test(repeated_commands_have_no_second_effect),
 		cmocka_unit_test(a_later_restore_supersedes_an_earlier_one),
 		cmocka_unit_test(incomplete_or_foreign_parts_change_nothing),

@@ -60,6 +60,7 @@ static void a_fault_names_its_line_and_word(void **state)
 		{ONE " read:map/a, read:map/b", "comma", 1, 2},
 		{"the-tokens-of-the-production-webhooks\n" ONE " metrics\n", "needs a permission", 1, 2},
 		{ONE " metrics\n\n" TWO " # read:map/conf\n# end\n", "needs a permission", 3, 2},
+		{ONE " read:map/conf" TWO " all\n", "line feed", 1, 3},
 		{ONE " work:pqueue/jobs", "only to streams", 1, 2},
 		{ONE "\n\twrite:stream/a-name-that-is-long-enough\n", "same line", 2, 1},
 	};

@@ -45,10 +45,19 @@ bool overview_lacks_ticket(const struct overview_store *store, const struct id *
 	return overview_has_fault(store, peer, FAULT_NO_TICKET);
 }
 
+/* A node can leave the catalog before an idle leader has missed it. */
+static bool has_vanished(const struct overview_store *store, const struct overview_voter *voter)
+{
+	return store->status.role == RAFT_IS_LEADER && store->status.online && voter->condition == CONDITION_OK &&
+		!id_table_get(&store->replicas, &voter->peer);
+}
+
 enum member_condition overview_voter_condition(const struct overview_store *store, const struct overview_voter *voter)
 {
 	const struct group_status *own = overview_own_status(store, &voter->peer);
 
+	if (has_vanished(store, voter))
+		return CONDITION_DOWN;
 	if (!own || !id_equal(&own->lineage, &store->status.lineage))
 		return voter->condition;
 	if (condition_is_disk_fault(own->health.own))
@@ -57,16 +66,17 @@ enum member_condition overview_voter_condition(const struct overview_store *stor
 }
 
 /* A source that is no voter, or has no leader, does not learn of the voters' disks. */
-static void limit_by_disks(struct overview_store *store)
+static void limit_by_voters(struct overview_store *store)
 {
 	struct group_status *status = &store->status;
-	size_t quorum = status->voters / 2u + 1, faults = 0, up = 0;
+	size_t quorum = status->voters / 2u + 1, faults = 0, vanished = 0, up = 0;
 
 	for (size_t i = 0; i < store->source->voters; i++) {
 		faults += condition_is_disk_fault(overview_voter_condition(store, &store->source->voter[i]));
+		vanished += has_vanished(store, &store->source->voter[i]);
 		up += overview_voter_condition(store, &store->source->voter[i]) == CONDITION_OK;
 	}
-	if (faults == 0 || up >= status->voters_up)
+	if (faults + vanished == 0 || up >= status->voters_up)
 		return;
 	status->voters_up = (uint8_t)up;
 	status->health.survives = (uint8_t)u64_min(status->health.survives, up > quorum ? up - quorum : 0);
@@ -232,7 +242,7 @@ void overview_summarise(struct overview_store *store)
 	store->is_split |= store->status.frozen;
 	limit_hearsay(store);
 	if (store->source) {
-		limit_by_disks(store);
+		limit_by_voters(store);
 		limit_by_expect(store, answers);
 	}
 	if (store->is_split && store->status.health.level == HEALTH_GOOD)

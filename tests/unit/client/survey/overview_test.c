@@ -284,6 +284,18 @@ static void a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_cr
 	overview_fini(&network.overview);
 }
 
+static void a_voter_that_has_left_the_catalog_is_down_before_its_leader_notices(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].is_unlisted = network.host[2].is_silent = true;
+	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
+	assert_int_equal(conf_of(&network)->status.voters_up, 2);
+	assert_int_equal(conf_of(&network)->status.health.survives, 0);
+	overview_fini(&network.overview);
+}
+
 static void a_full_disk_is_one_problem_and_hides_no_other_fault(void **state)
 {
 	struct network network = healthy();
@@ -791,6 +803,7 @@ int main(void)
 		cmocka_unit_test(a_store_without_a_leader_or_an_answer_is_unavailable),
 		cmocka_unit_test(an_isolated_replica_does_not_speak_for_the_store),
 		cmocka_unit_test(a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash),
+		cmocka_unit_test(a_voter_that_has_left_the_catalog_is_down_before_its_leader_notices),
 		cmocka_unit_test(a_full_disk_is_one_problem_and_hides_no_other_fault),
 		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
 		cmocka_unit_test(a_second_history_without_writes_is_a_split_and_the_larger_one_is_shown),

@@ -200,7 +200,13 @@ OPTIMISE ?= $(if $(SAN),-O1,-O2)
 CFLAGS ?= $(OPTIMISE) $(if $(SAN),-g1,-g -fno-asynchronous-unwind-tables)
 # A level that the compiler or the packager has chosen stays in effect.
 OWN_FORTIFY := $(findstring _FORTIFY_SOURCE,$(CC) $(CPPFLAGS) $(CFLAGS))$(filter-out _FORTIFY_SOURCE,$(call predefined,_FORTIFY_SOURCE))
-HARDEN := $(if $(SAN)$(OWN_FORTIFY),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong
+fortify = $(if $(SAN)$(OWN_FORTIFY),,-D_FORTIFY_SOURCE=$1)
+TEST_HARDEN := $(call fortify,2) -fstack-protector-strong
+# With -Wno-hardened, a packager's flags silently replace their parts of -fhardened. Clang has only the parts.
+HARDEN_PARTS := $(call fortify,3) -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero \
+	$(if $(filter x86_64,$(MACHINE)),-fcf-protection=full)
+# In a build with sanitizers or for debugging, zeroed variables would hide errors.
+HARDEN := $(if $(SAN)$(filter -O0 -Og,$(CFLAGS)),$(TEST_HARDEN),$(if $(IS_CLANG),$(HARDEN_PARTS),-fhardened -Wno-hardened))
 # Programs get -fPIC too. With -fPIE they would copy the library's variables, and the library would not see those copies.
 PIC := $(if $(SAN),-fPIE,-fPIC -fno-semantic-interposition)
 # Calls go straight to their library, and a program has only the functions that it uses.
@@ -216,7 +222,11 @@ override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
 # At -Og, GCC cannot inline what xxHash forces it to, and no macro reveals that level.
 override CPPFLAGS += $(if $(filter -Og,$(CFLAGS)),-DXXH_NO_INLINE_HINTS=1)
-export ALL_CFLAGS := -std=c23 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS) $(PIC)
+compiler_flags = -std=c23 $(CPPFLAGS) $(WARN) $1 $(LEAN) $(SANFLAGS) $(CFLAGS) $(PIC)
+export ALL_CFLAGS := $(call compiler_flags,$(TEST_HARDEN))
+$B/lib/%.o: ALL_CFLAGS := $(call compiler_flags,$(HARDEN))
+$B/cmd/%.o: ALL_CFLAGS := $(call compiler_flags,$(HARDEN))
+$B/lto/%.o: ALL_CFLAGS := $(call compiler_flags,$(HARDEN))
 # Packed relocations save 2% of a program's size. On Debian 12, gold lacks them, and ld has them only for x86.
 RELR = $(if $(SAN)$(findstring -fuse-ld,$(LDFLAGS)),,$(if $(filter x86_64,$(MACHINE)),-z pack-relative-relocs))
 ALL_LDFLAGS = $(or $(SANLINK),-pie) $(RELR) -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(SANLIBS) $(LDFLAGS)
@@ -287,17 +297,20 @@ SO_SRC := $(filter-out $(UNSHARED),$(LIB_SRC))
 # --unique keeps static functions of one name in separate sections, so that --gc-sections can drop each of them.
 LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
 CORE := $(if $(filter 1,$(LTO)),$B/core.o)
-CORE_SRC := $(filter-out $(UNSHARED) lib/client/backup/% %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
-	$(wildcard lib/program/formats/*.c lib/program/stdio/*.c lib/program/session/*.c)
-# What static programs and unit tests link. The ordinary objects of CORE_SRC serve the lints, and get the warnings of the optimiser.
+CORE_SRC := $(filter-out $(UNSHARED) lib/client/backup/% %/lazy_load.c %_avx2.c,$(LIB_SRC))
+# What static programs and unit tests link. The ordinary objects of CORE_SRC serve the lints and the simulators, and get the
+# warnings of the optimiser.
 STATIC := $(if $(CORE),$(CORE) $B/librest.a,$(LIB))
+# No program contains those objects, so line tables suffice.
+$(CORE_SRC:%.c=$B/%.o): ALL_CFLAGS += $(if $(CORE),-g1)
 $B/lto/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -flto -MMD -MP -c -o $@ $<
+# The objects carry their hardening. Here, -fhardened would warn that -r excludes -pie.
 $B/core.o: $(CORE_SRC:%.c=$B/lto/%.o)
 	$(if $(V),,@echo "  lto   core.o")
-	$Q$(CC) $(HARDEN) $(LEAN) $(CFLAGS) $(PIC) -flto=auto -flinker-output=nolto-rel -r -Wl,--unique -o $@ $^
+	$Q$(CC) $(LEAN) $(CFLAGS) $(PIC) -flto=auto -flinker-output=nolto-rel -r -Wl,--unique -o $@ $^
 
 $B/lazy_quic.o: STUBS = -v library=$(call soname,libngtcp2_crypto_gnutls) -v prefixes='gnutls|ngtcp2'
 $B/lazy_zstd.o: STUBS = -v library=$(call soname,libzstd) -v prefixes=ZSTD
@@ -314,7 +327,7 @@ $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
 # The archives are thin: they refer to the objects, and have no copies.
 $B/%.a:
 	@mkdir -p $(@D)
-	$Qrm -f $@ && $(AR) rcsT $(AR_PLUGIN) $@ $^
+	$Qrm -f $@ && $(AR) rcsT $@ $^
 
 # The archive supplies the few files of UNSHARED that the library calls. The link fails if one of them needs another library.
 $B/lib/mosaik/$(SONAME): $(CORE) $(patsubst %.c,$B/%.o,$(filter-out $(if $(CORE),$(CORE_SRC)),$(SO_SRC))) \
@@ -351,13 +364,11 @@ $(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
 # Each test would copy all debug information of core.o. To debug one, use the build of make quick.
 $(UNIT): LDFLAGS += $(if $(CORE),-Wl$(comma)--strip-debug)
-# These tests replace a group by a fake, so they link only those parts of core.o that they need.
-FAKING := $(if $(CORE),$(filter $B/tests/unit/consensus/service/%,$(UNIT)))
-# ar indexes their intermediate code only with this compiler's plugin, which it may not find by itself.
-$B/libparts.a: private AR_PLUGIN = --plugin $(dir $(shell $(CC) -print-prog-name=lto-wrapper))liblto_plugin.so
-$B/libparts.a: $(CORE_SRC:%.c=$B/lto/%.o) $(REST)
-$(FAKING): %: %.o $B/libsim.a $B/libparts.a
-	$(link) -flto=auto -g0 $(TEST_LDLIBS) $(LDLIBS)
+$(UNIT_SRC:%.c=$B/%.o): ALL_CFLAGS += $(if $(CORE),-g0)
+# These tests replace a group by a fake, which would collide with the one in core.o.
+FAKING := $(filter $B/tests/unit/consensus/service/%,$(UNIT))
+$(FAKING): %: %.o $B/libsim.a $(LIB)
+	$(link) $(TEST_LDLIBS) $(LDLIBS)
 $(filter-out $(FAKING),$(UNIT)): %: %.o $B/libsim.a $(STATIC)
 	$(link) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)

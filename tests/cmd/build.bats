@@ -124,6 +124,54 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	run -1 grep -E '_FORTIFY_SOURCE=2|libmosaik-|-rpath' commands
 }
 
+@test "the programs and their library are hardened" {
+	local file code=$MOSAIK_BIN/mosaik-map
+	[[ $MOSAIK_BIN == */release*/bin ]] || skip "needs a release build"
+	[ "$(linkage)" = static ] || code=$MOSAIK_BIN/../lib/mosaik/lib$(mosaik -V | tr ' ' -).so
+	for file in "$MOSAIK_BIN"/mosaik* "$code"; do
+		readelf -dlW "$file" >headers
+		grep -q 'file type is DYN' headers
+		grep -q 'FLAGS_1.* NOW' headers
+		grep -q GNU_RELRO headers
+		grep -q 'GNU_STACK.* RW ' headers
+	done
+	nm -Du "$code" >imports
+	grep -q __stack_chk_fail imports
+	grep -q 'printf_chk' imports
+	[ "$(uname -m)" != x86_64 ] || objdump --disassemble=id_hash "$code" | grep -q endbr64
+}
+
+@test "the flags of each product object zero local variables, and stop a copy past the end of a buffer" {
+	local flags
+	cat >probe.c <<-'END'
+		#include <string.h>
+		[[gnu::noinline]] static int swap(char value)
+		{
+			volatile char bytes[64];
+			char before = bytes[32];
+
+			bytes[32] = value;
+			return before;
+		}
+		int main(int argc, char **argv)
+		{
+			static char text[4];
+
+			if (argc > 1)
+				return strcpy(text, argv[1])[0];
+			return swap(1) + swap(1);
+		}
+	END
+	plan LTO=1 >commands
+	sed -nE 's, -flto,,; s, -MMD .* (lib|cmd)/[^ ]*\.c$,,p' commands | grep -v -e -mavx2 | sort -u >flags
+	[ "$(wc -l <flags)" = 1 ]
+	read -ra flags <flags
+	"${flags[@]}" -w -o probe probe.c
+	./probe
+	run -134 ./probe 'too long'
+	[[ $output == *"buffer overflow detected"* ]]
+}
+
 @test "a copy of a program other than a collection's works under any name" {
 	for program in backup node stream; do
 		copy_programs "mosaik-$program"

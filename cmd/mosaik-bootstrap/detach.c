@@ -132,6 +132,15 @@ static void show_log(const struct detach_log *log, const char *mark)
 	buffer_fini(&text);
 }
 
+/* Whether this run's part of the log ends with a whole line. */
+static bool has_whole_line(const struct detach_log *log)
+{
+	const off_t end = lseek(log->fd, 0, SEEK_END);
+	char last = '\0';
+
+	return end > log->start && pread(log->fd, &last, 1, end - 1) == 1 && last == '\n';
+}
+
 static _Noreturn void exit_as_daemon(const struct detach_log *log)
 {
 	int status = 0;
@@ -145,6 +154,9 @@ static _Noreturn void exit_as_daemon(const struct detach_log *log)
 	}
 	if (!WIFEXITED(status) || WEXITSTATUS(status) == EXIT_YES)
 		fail(EXIT_SYSTEM, "system", NULL, "a signal ended the daemon before it was ready; its log is '%s'", log->path);
+	if (!has_whole_line(log))
+		fail(WEXITSTATUS(status), "storage", NULL,
+			"the daemon has failed, and could not write the cause to '%s'; check that its disk has room", log->path);
 	exit(WEXITSTATUS(status));
 }
 

@@ -200,3 +200,11 @@ works() {
 	run -77 as b mosaik key code -p "$(<address)"
 	[[ $output == *"mosaik access invite"* && $output != *mosaik-code-* ]]
 }
+
+@test "--detach names the cause if its log is on a full disk" {
+	small_disk 16k
+	touch disk/bootstrap.log
+	run ! dd if=/dev/zero of=disk/filler
+	run -74 mosaik bootstrap --detach -n "$(mosaik key network)" --data disk
+	[[ $output == *"error[storage]"*bootstrap.log* ]]
+}

@@ -206,10 +206,11 @@ static bool advance_output(struct consume_process *process)
 	return true;
 }
 
-/* The reader of a pipe outlives its writer. */
+/* The reader of a pipe outlives its writer. That of a member then fails, which must lose no record. */
 static void drain_pipe(struct consume_process *process)
 {
-	if (process->output.kind == OUTPUT_TO_PIPE && process->output.health == OUTPUT_SOUND)
+	if (process->output.kind == OUTPUT_TO_PIPE && process->output.health == OUTPUT_SOUND &&
+		!consume_is_member(&process->machine))
 		process->output.passed = process->output.written;
 	count_output(process);
 }

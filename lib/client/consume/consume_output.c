@@ -111,7 +111,7 @@ static bool acknowledges_for_good(const struct consume *consume)
 
 /*
  * The end of a stream, and the exit, acknowledge the bytes that are still in the pipe. If no second read can get those records,
- * both wait until the reader has read them, because it may fail first. A signal or -W ends the wait.
+ * both wait until the reader has read them, because it may fail first. A signal shortens the wait, and -W ends it.
  */
 bool consume_awaits_reader(const struct consume *consume, msec now)
 {
@@ -119,8 +119,8 @@ bool consume_awaits_reader(const struct consume *consume, msec now)
 	void *self = consume->options.self;
 
 	return (!consume_is_reading(consume) || consume->readings.ended.count > 0) && !consume_has_commands(consume) &&
-		acknowledges_for_good(consume) && consume->signal == 0 && now < consume->deadline && output->unread(self) > 0 &&
-		!(output->has_lost_reader(self) && consume_may_lose_reader(consume));
+		acknowledges_for_good(consume) && now < consume->deadline && output->unread(self) > 0 &&
+		!(output->has_lost_reader(self) && (consume->signal != 0 || consume_may_lose_reader(consume)));
 }
 
 /* A file is synced when an end marker or the exit waits for that. */
@@ -166,7 +166,7 @@ void consume_acknowledge(struct consume *consume)
 	acks_send(&consume->acks, consume->now, &(struct acks_target){&consume->readings, consume->options.node}, left);
 }
 
-/* Bytes in a pipe count as processed, because its reader gets them after the exit, unless that reader is gone. */
+/* The reader of a pipe may fail after the exit, so unread bytes count as processed only if they can be read again. */
 void consume_note_positions(struct consume *consume)
 {
 	const struct consume_output_ops *output = consume_output(consume);
@@ -176,7 +176,8 @@ void consume_note_positions(struct consume *consume)
 		(void)acks_conclude(&consume->acks, &consume->readings, consume_runner_unfinished(consume), 0);
 		return;
 	}
-	uint64_t pending = output->pending(self), unread = output->has_lost_reader(self) ? output->unread(self) : 0;
+	uint64_t pending = output->pending(self);
+	uint64_t unread = output->has_lost_reader(self) || acknowledges_for_good(consume) ? output->unread(self) : 0;
 	uint64_t drained = acks_conclude(&consume->acks, &consume->readings, pending + unread + output->unsynced(self),
 		pending);
 

@@ -1,7 +1,7 @@
 /*
  * detach.c - see detach.h.
  *
- * The child writes two lines to a pipe: its address, and the empty line of --ready-fd. Its locks on two bytes of the log take
+ * The child writes two lines to a pipe: its address, and the empty line of --ready-fd. Its locks on bytes of the log take
  * the place of a pid file, and cannot be stale.
  */
 #include "cmd/mosaik-bootstrap/detach.h"
@@ -29,7 +29,7 @@
 #define CHANGE_WAIT 30000 /* msec for another daemon to finish its start or stop */
 #define CHANGE_POLL 20 /* msec */
 
-enum detach_byte { BYTE_ALIVE, BYTE_SERVING };
+enum detach_byte { BYTE_ALIVE, BYTE_SERVING, BYTE_OUTSIDE };
 
 struct detach_log {
 	char path[PATH_MAX];
@@ -180,6 +180,11 @@ static _Noreturn void await_daemon(const struct common *common, const struct det
 	if (!read_answer(ready, address) || received_signal != 0)
 		exit_as_daemon(log);
 	show_log(log, ": warning: ");
+	if (find_holder(log, BYTE_OUTSIDE) == daemon_pid)
+		fail(EXIT_TEMPORARY, "not-joined", NULL,
+			"the daemon has not entered the pool yet, and keeps trying; 'mosaik status' and '%s' show why; "
+			"to stop it, run: kill %d",
+			log->path, (int)daemon_pid);
 	inform("the daemon is ready, and logs to '%s'; to stop it, run: kill %d", log->path, (int)daemon_pid);
 	fputs(address, stdout);
 	exit_ready(common);
@@ -212,6 +217,11 @@ void detach_set_serving(const struct bootstrap_settings *settings, bool is_servi
 {
 	if (settings->detach)
 		set_lock(BYTE_SERVING, is_serving ? F_WRLCK : F_UNLCK);
+}
+
+void detach_set_outside(void)
+{
+	set_lock(BYTE_OUTSIDE, F_WRLCK);
 }
 
 void detach_send_address(const struct bootstrap_settings *settings, const char *address)

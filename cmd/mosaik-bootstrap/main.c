@@ -49,7 +49,7 @@
 
 /* After these waits, the daemon counts as ready, and reports its fault. */
 #define FOUNDING_WAIT_MAX 30000 /* msec */
-#define JOINING_WAIT_MAX 15000 /* msec */
+#define JOINING_WAIT_MAX 60000 /* msec */
 
 struct bootstrap {
 	struct bootstrap_settings settings;
@@ -109,7 +109,7 @@ static bool awaits_pool(struct bootstrap *bootstrap)
 
 	buffer_fini(&reasons);
 	if (!has_joined && now >= bootstrap->joined_by)
-		warn("this daemon has not entered the pool yet, and keeps trying; 'mosaik status' shows why");
+		detach_set_outside();
 	return !has_joined && now < bootstrap->joined_by;
 }
 

@@ -354,8 +354,9 @@ static void check_operands(const struct access_settings *settings, char **operan
 	if (settings->service && operand[0])
 		usage_error("'join' needs either the path of a new network file or --service");
 	if (!settings->service && !operand[0] && *obstacle)
-		usage_error("'join' needs either the path of a new network file or --service: "
-			    "the user's configuration would be ignored, because %s",
+		fail(EXIT_CONFIG, "config", NULL,
+			"'join' needs either the path of a new network file or --service: "
+			"the user's configuration would be ignored, because %s",
 			obstacle);
 }
 

@@ -11,7 +11,7 @@ import sys
 PERMISSIONS = ["all", "metrics", "status", "read:*/*", "write:*/*", "work:*/*", "serve:*/*", "peek:*/*",
                "read:*/other write:*/other work:*/other serve:*/other"]
 VERBS = {
-    "read": "get has ttl len ls keys values index-of min max watch info read mark",
+    "read": "get has ttl len ls keys values index-of min max watch info read mark result failed",
     "write": "put del cas incr txn add add.raw rm push push-front insert swap truncate pop pop-front set clear reprio rm-range "
              "take retry dismiss claim renew ack fail acquire release append append.raw append.lines pause resume",
     "serve": "create edit destroy",

@@ -152,7 +152,7 @@ works() {
 		run -64 as a env "MOSAIK_$word=" mosaik map get conf key
 		[[ $output == *"is ignored, because MOSAIK_$word is set"* ]]
 		run -64 as a env "MOSAIK_$word=" mosaik bootstrap
-		run -64 as a env "MOSAIK_$word=" mosaik access join </dev/null
+		run -78 as a env "MOSAIK_$word=" mosaik access join </dev/null
 	done
 	: >service/network
 	run -64 as a env MOSAIK_SERVICE_DIR="$PWD/service" mosaik map get conf key

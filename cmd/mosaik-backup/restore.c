@@ -150,8 +150,9 @@ static int report_mismatch(enum backup_match match, const struct backup_store *s
 
 static int report_not_empty(const char *kind, const char *name, uint64_t entries)
 {
-	report("not-empty", NULL, "%s '%s' has %" PRIu64 " entr%s; to erase its writes since the backup, name it, or add --force",
-		kind, name, entries, entries == 1 ? "y" : "ies");
+	report("not-empty", NULL,
+		"%s '%s' has %" PRIu64 " entr%s; to erase its writes since the backup, name it, or add --force", kind, name,
+		entries, entries == 1 ? "y" : "ies");
 	return EXIT_DATA;
 }
 
@@ -295,7 +296,8 @@ static int check_loss(const struct job *job, struct remote *remote, const struct
 
 	if (error != OK)
 		return remote_outcome(remote, error);
-	return info.entries == 0 ? EXIT_YES : report_not_empty(collection_kind_name(saved->shape.kind), saved->name, info.entries);
+	return info.entries == 0 ? EXIT_YES
+				 : report_not_empty(collection_kind_name(saved->shape.kind), saved->name, info.entries);
 }
 
 /* Returns the status of check_loss. It checks again before the commit, because a client may write during a long upload. */

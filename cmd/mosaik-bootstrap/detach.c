@@ -156,7 +156,8 @@ static _Noreturn void exit_as_daemon(const struct detach_log *log)
 		fail(EXIT_SYSTEM, "system", NULL, "a signal ended the daemon before it was ready; its log is '%s'", log->path);
 	if (!has_whole_line(log))
 		fail(WEXITSTATUS(status), "storage", NULL,
-			"the daemon has failed, and could not write the cause to '%s'; check that its disk has room", log->path);
+			"the daemon has failed, and could not write the cause to '%s'; check that its disk has room",
+			log->path);
 	exit(WEXITSTATUS(status));
 }
 

@@ -75,8 +75,9 @@ static bool add_line(struct token_list *list, struct bytes line, struct token_fa
 	for (word = take_word(&line); word.size > 0; word = take_word(&line)) {
 		fault->word++;
 		/* A line that was appended to a file without a final line feed would give its `all` to the previous token. */
-		fault->text = text_is(word, "all") && fault->word > 2 ? "'all' cannot follow a permission; is a line feed missing?"
-								      : problem_of_permission(word);
+		fault->text = text_is(word, "all") && fault->word > 2
+			? "'all' cannot follow a permission; is a line feed missing?"
+			: problem_of_permission(word);
 		if (fault->text)
 			return false;
 		buffer_append(&grant->permissions, word);

@@ -184,7 +184,7 @@ static _Noreturn void await_daemon(const struct common *common, const struct det
 	if (find_holder(log, BYTE_OUTSIDE) == daemon_pid)
 		fail(EXIT_TEMPORARY, "not-joined", NULL,
 			"the daemon has not entered the pool yet, and keeps trying; 'mosaik status' and '%s' show why; "
-			"to stop it, run: kill %d",
+			"if no host has the pool's data, restart it once with --expect 1; to stop it, run: kill %d",
 			log->path, (int)daemon_pid);
 	inform("the daemon is ready, and logs to '%s'; to stop it, run: kill %d", log->path, (int)daemon_pid);
 	fputs(address, stdout);

@@ -50,6 +50,7 @@
 /* After these waits, the daemon counts as ready, and reports its fault. */
 #define FOUNDING_WAIT_MAX 30000 /* msec */
 #define JOINING_WAIT_MAX 60000 /* msec */
+#define JOINING_WAIT_ALONE 3000 /* msec, for a daemon that only others can contact */
 
 struct bootstrap {
 	struct bootstrap_settings settings;
@@ -505,17 +506,20 @@ static void set_up_stores(struct bootstrap *bootstrap)
 		.requires_expect = settings->requires_expect};
 }
 
-/* With --expect, the others may be started only after this command has returned. */
-static bool joins_existing_pool(const struct bootstrap *bootstrap)
+/* Returns how long --detach waits for the daemon to join. With --expect, the others may be started only after it has returned. */
+static msec joining_wait(const struct bootstrap *bootstrap)
 {
 	const struct bootstrap_settings *settings = &bootstrap->settings;
 	const struct common *common = &settings->common;
 	struct dial local;
 
-	if (!bootstrap->pool || pool_service_registry(bootstrap->pool) || !settings->requires_expect || settings->expect > 0)
-		return false;
-	return common->peers.count > 0 || bootstrap->learner.peers.count > 0 ||
+	if (!settings->detach || !bootstrap->pool || pool_service_registry(bootstrap->pool) || !settings->requires_expect ||
+		settings->expect > 0)
+		return 0;
+	bool knows_peers = common->peers.count > 0 || bootstrap->learner.peers.count > 0 || common->ways != 0 ||
 		(!common->no_local && local_find(&common->network, &bootstrap->session.identity.public_key, &local, 1) > 0);
+
+	return knows_peers ? JOINING_WAIT_MAX : JOINING_WAIT_ALONE;
 }
 
 static void serve(struct bootstrap *bootstrap)
@@ -527,8 +531,9 @@ static void serve(struct bootstrap *bootstrap)
 			.stores = bootstrap->stores, .setup = &bootstrap->setup, .data = bootstrap->data,
 			.locks = bootstrap->keeper, .zone = bootstrap->settings.zone,
 			 .repair_after = settings_repair_after(&bootstrap->settings)});
-	if (bootstrap->settings.detach && joins_existing_pool(bootstrap))
-		bootstrap->joined_by = bootstrap->session.started_at + JOINING_WAIT_MAX;
+	const msec wait = joining_wait(bootstrap);
+
+	bootstrap->joined_by = wait > 0 ? bootstrap->session.started_at + wait : 0;
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
 	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));

@@ -110,10 +110,16 @@ works() {
 	kill "$pid"
 	eventually has_exited "$pid"
 	rm -r a/.local/state
-	MOSAIK_BIND=$address as a mosaik bootstrap --detach >token 2>start.err
-	adopt_detached start.err
+	MOSAIK_BIND=$address run as a mosaik bootstrap --detach
+	adopt_detached - <<<"$output"
+	[[ $status = 75 && $output == *'error[not-joined]'*'--expect 1'* ]]
 	eventually grep 'until this server joins a lock group' a/.local/state/mosaik/*/bootstrap.log
 	run ! grep 'the leader is' a/.local/state/mosaik/*/bootstrap.log
+	kill "$pid"
+	eventually has_exited "$pid"
+	MOSAIK_BIND=$address as a mosaik bootstrap --detach --expect 1 >token 2>start.err
+	adopt_detached start.err
+	as a mosaik map create conf
 }
 
 @test "an interrupted first start can be repeated, but a secret of unknown origin founds nothing" {

@@ -181,7 +181,8 @@ static const char *founding_obstacle(enum founding_verdict verdict)
 	case FOUNDING_CLEAR:
 		break;
 	case FOUNDING_AWAITS_REQUEST:
-		return "no store can be created until this daemon joins a pool; to start one, add 'expect N' and restart it";
+		return "no store can be created until this daemon joins a pool; only if no host has one, "
+		       "add 'expect N' and restart it";
 	case FOUNDING_AWAITS_PEER:
 		return "no store can be created until all peers of this daemon have answered";
 	case FOUNDING_AWAITS_SERVER:

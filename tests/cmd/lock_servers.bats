@@ -230,7 +230,7 @@ answers_try() { # sets $tried
 
 @test "a lock needs a server, and a silent server of this host blocks it" {
 	on a run -69 mosaik-group lock l -- touch ran
-	[[ $output == *'error[no-keeper]'*"'mosaik bootstrap'"*' -p'*'flock(1)'* ]]
+	[[ $output == *'error[no-keeper]'*' -p'*"'mosaik bootstrap "*'flock(1)'* ]]
 	on a ready mosaik-consume logs >/dev/null 2>a.err
 	on a run -69 mosaik-group lock l -W 1 -- touch ran
 	on a run -69 mosaik-group lock l --try -- touch ran

@@ -201,3 +201,11 @@ finish_transfer() {
 	ends_with "$sharer" 0
 	[ "$(cat share.err receiver.err errors | grep -cF -e "${code:16:12}" -e "${secret:0:10}")" = 1 ]
 }
+
+@test "the printed command has the framing, so that no separator is lost" {
+	local words
+	share fresh -- mosaik produce --share -F lines < <(seq 12)
+	read -ra words < <(sed -n 's/^run on the other host: //p' share.err)
+	[ "$(fresh -- "${words[@]}")" = "$(seq 12)" ]
+	ends_with "$sharer" 0
+}

@@ -88,7 +88,7 @@ static void describe(enum founding_verdict verdict, const struct findings *findi
 		break;
 	case FOUNDING_AWAITS_REQUEST:
 		snprintf(out, ENTRY_NAME_MAX,
-			WAITS "this server joins a lock group; to create one, start the daemon with --expect N");
+			WAITS "this server joins a lock group; only if no host has one, start the daemon with --expect N");
 		break;
 	case FOUNDING_AWAITS_PEER:
 		snprintf(out, ENTRY_NAME_MAX, WAITS "all peers of this lock server have answered; start or remove: %s",

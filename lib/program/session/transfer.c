@@ -138,6 +138,12 @@ static void list_addresses(const struct dial *own, char out[CODE_ADDRESSES_SIZE]
 	}
 }
 
+/* With these framings, the separators do not travel, so both sides need the same one. */
+static bool separates_records(enum framing framing)
+{
+	return framing != FRAMING_RAW && framing != FRAMING_WHOLE;
+}
+
 /* Messages hide every code, so this line does not pass through them. */
 static void print_code(const struct common *common, const struct dial *own)
 {
@@ -153,6 +159,11 @@ static void print_code(const struct common *common, const struct dial *own)
 		fail(EXIT_SYSTEM, "bind", NULL, "this host has no address to share; bring an interface up, or use --advertise");
 	buffer_append(&text, bytes_of_text("run on the other host: mosaik "));
 	buffer_append(&text, bytes_of_text(code.use == CODE_CONSUME ? "consume " : "produce "));
+	if (separates_records(common->framing)) {
+		buffer_append(&text, bytes_of_text("-F "));
+		buffer_append(&text, bytes_of_text(framing_name(common->framing)));
+		buffer_append(&text, bytes_of_text(" "));
+	}
 	code_format(&code, &text);
 	buffer_append(&text, bytes_of_text("\n"));
 	log_queue_write(buffer_bytes(&text), true);

@@ -13,6 +13,7 @@
 #include "node/node_lookup.h"
 #include "program/lease/record_argument.h"
 #include "program/session/refusal.h"
+#include "streams/ledger/member_roster.h"
 
 static constexpr uint64_t
 	FEW_RECORDS = 100; /* of --last, for which a connection with large packets is not worth its handshake */
@@ -266,6 +267,32 @@ static void start_machine(struct consume_program *program, size_t count, char **
 			.selects_producers = settings->producers.count > 0});
 }
 
+static bool repeats_stream(size_t count, char **stream)
+{
+	for (size_t i = 1; i < count; i++) {
+		struct id id = options_id("stream", stream[i]);
+
+		for (size_t k = 0; k < i; k++) {
+			struct id earlier = options_id("stream", stream[k]);
+
+			if (id_equal(&id, &earlier))
+				return true;
+		}
+	}
+	return false;
+}
+
+/*
+ * Returns 0 for a random key. The goodbye of a stored identity may be that of another process, and two subscriptions to one
+ * stream with the same key would replace each other.
+ */
+static uint64_t member_key(const struct consume_program *program, size_t count, char **stream)
+{
+	if (program->settings.common.identity_path != NULL || repeats_stream(count, stream))
+		return 0;
+	return member_roster_key_of(&program->session.identity.public_key);
+}
+
 /* argv: the command, which may be empty */
 static void start(struct consume_program *program, size_t count, char **stream, char **argv)
 {
@@ -291,6 +318,8 @@ static void start(struct consume_program *program, size_t count, char **stream, 
 	settings_update_ages(settings,
 		runtime_wall(session->runtime) - (runtime_now_after_wait(session->runtime) - session->started_at), &options);
 	options = resume_begin(program, &options);
+	if (options.runs_commands && options.room > 0)
+		options.key = member_key(program, count, stream);
 	consume_subscribe(&program->machine, &options);
 	session_ready(session);
 }

@@ -179,6 +179,28 @@ fail_records() { # COUNT OPTION...
 	stream pause g
 }
 
+@test "pause -w waits for a frozen member, but not for one that exited during a change of leader" {
+	for n in 1 2 3; do replica $n --expect 3 --name "r$n"; done
+	exec 8>gate && flock 8
+	member --name web7
+	frozen=$pid
+	publish a
+	eventually grep -qx a ran
+	member --name web8
+	publish b
+	eventually grep -qx b ran
+	leader=$(stream members -j | jq -r 'select(.role == "leader").host[1:]')
+	kill -STOP "$frozen" "${replicas[leader]}"
+	kill -TERM "$pid"
+	wait "$pid" || [ $? = 143 ]
+	kill -KILL "${replicas[leader]}"
+	one_is_lost() { mosaik-stream pause orders g -w 1 -W "$(scaled 60)" 2>&1 | grep 'link to 1 member .*check web7;'; }
+	eventually one_is_lost
+	flock -u 8
+	kill -CONT "$frozen"
+	stream pause g
+}
+
 @test "a pause returns prefetched records and an incomplete batch" {
 	replica 1 --expect 1
 	exec 8>gate && flock 8

@@ -4,6 +4,11 @@
 #include "core/base/memory.h"
 #include "streams/ledger/group_mode.h"
 
+uint64_t member_roster_key_of(const struct id *peer)
+{
+	return bytes_get_be64(peer->byte);
+}
+
 void member_roster_fini(struct member_roster *roster)
 {
 	number_table_free_all(&roster->entries);

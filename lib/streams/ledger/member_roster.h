@@ -2,13 +2,15 @@
  * member_roster.h - the members of a group without order that may be running commands.
  *
  * These members have no lease, so their commands outlive any link or leader, and no timeout proves that they have ended.
- * A member therefore stays listed until it parts, or loses its link while it has no record. Checkpoints store the list.
+ * A member therefore stays listed until it parts, loses its link while it has no record, or is known to have ended.
+ * Checkpoints store the list.
  *
  *      PRESENT --- it loses its link, or the leader changes ---> LOST --- it joins ---> RETURNED --- it reports ---> PRESENT
  */
 #ifndef LEDGER_MEMBER_ROSTER_H
 #define LEDGER_MEMBER_ROSTER_H
 
+#include "core/base/id.h"
 #include "core/base/table.h"
 
 struct roster_entry {
@@ -21,6 +23,12 @@ struct roster_entry {
 struct member_roster { /* zero-initialised is empty */
 	struct number_table entries; /* struct roster_entry, by key */
 };
+
+/*
+ * The key for a member whose peer id belongs to one process: the first 64 bits of that id. A leader that has never met the
+ * member can match this key with the goodbye of its node, which must therefore follow the end of its commands.
+ */
+uint64_t member_roster_key_of(const struct id *peer);
 
 void member_roster_fini(struct member_roster *roster);
 void member_roster_add_lost(struct member_roster *roster, uint64_t key); /* unless it is listed */

@@ -12,10 +12,12 @@
  *          The leader that has dropped those leases ends the wait when their holders have reported them.
  *      L7  A leader stores the roster (ledger/member_roster.h) of a group without order among the lessees. As in L3, a member
  *          gets no new record before a committed checkpoint lists it.
+ *      L8  A lost member leaves the roster when the catalog has the goodbye of its node. Silence or a suspicion proves nothing.
  */
 #include "streams/protocol/streams_internal.h"
 
 #include "core/base/memory.h"
+#include "mesh/discovery/catalog.h"
 #include "streams/ledger/stream_lease.h"
 
 #define GRANT_MIN 2000 /* msec; a shorter lease is neither granted nor used for a new record */
@@ -350,8 +352,35 @@ void crew_lease_renew(struct subscription *worker, msec now, const struct stream
 	lessee->answer_at = now + 1;
 }
 
+static bool has_said_goodbye(const struct catalog *catalog, uint64_t key)
+{
+	struct id lowest = {};
+
+	bytes_put_be64(lowest.byte, key);
+	size_t at = peer_table_lower(&catalog->peers, &lowest);
+	const struct entry *entry = at < catalog->peers.count ? peer_table_at(&catalog->peers, at)->entry : NULL;
+
+	return entry != NULL && entry->is_goodbye && member_roster_key_of(&entry->card.peer) == key;
+}
+
+/* L8. A reserved key stands for no single member. */
+static void forget_departed(struct crew *crew)
+{
+	const struct catalog *catalog = crew->producer->streams->catalog;
+
+	for (size_t i = crew->roster.entries.count; catalog != NULL && i-- > 0;) {
+		struct roster_entry *entry = crew->roster.entries.slot[i].value;
+
+		if (entry->state != ROSTER_LOST || entry->key <= STREAM_LEASE_TTL_MAX || !has_said_goodbye(catalog, entry->key))
+			continue;
+		member_roster_leave(&crew->roster, entry, ROSTER_PARTS);
+		crew_leases_store(crew);
+	}
+}
+
 void crew_leases_expire(struct crew *crew, msec now)
 {
+	forget_departed(crew);
 	for (size_t i = crew->lessees.count; i-- > 0;) {
 		const struct lessee *lessee = crew->lessees.slot[i].value;
 

@@ -13,6 +13,7 @@
  */
 #include "core/base/check.h"
 #include "cmd/mosaik-collections/collection_events.h"
+#include "program/options/notice.h"
 #include "program/verbs/collection_pages.h"
 #include "program/verbs/handle_text.h"
 #include "cmd/mosaik-collections/subcommands.h"
@@ -393,6 +394,8 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	int status;
 
 	check(invocation);
+	if (invocation->command) /* it can fill our stderr */
+		notice_never_block();
 	watcher.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &watcher.shape);
 	watcher.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watcher.remote),
 		.shape = watcher.shape,

@@ -9,6 +9,7 @@
 #include "cmd/mosaik-consume/printer.h"
 #include "cmd/mosaik-consume/provenance.h"
 #include "program/lease/record_argument.h"
+#include "program/options/notice.h"
 
 static struct command_slot *slot_of(void *self, size_t slot)
 {
@@ -17,6 +18,7 @@ static struct command_slot *slot_of(void *self, size_t slot)
 
 void commands_open(struct consume_program *program, char *const *argv)
 {
+	notice_never_block(); /* the commands can fill our stderr */
 	program->command = (struct slot_command){program->session.runtime, argv, &program->settings.style, MEMBER_LEASE_GRACE};
 	program->slot = memory_new(program->settings.parallel * sizeof *program->slot);
 	for (size_t i = 0; i < program->settings.parallel; i++)

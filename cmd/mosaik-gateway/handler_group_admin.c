@@ -5,12 +5,25 @@
 #include "program/consumers/group_rows.h"
 #include "program/formats/json_put.h"
 #include "io/keys/key.h"
+#include "streams/records/criteria.h"
+#include "streams/records/json_field.h"
+#include "streams/replica/stream_batch.h"
 
 struct admin_task {
 	struct consumer_admin admin;
 	struct leader_call call;
 	bool has_started; /* `start` runs again after a failover */
+	size_t rows_left; /* the last records of admin.group, which are not listed yet */
+	struct buffer page; /* the records that were last read for `content` */
+	bool is_page_new; /* it was read for the next of those rows */
 };
+
+static const struct checkpoint_record *next_record(const struct admin_task *self)
+{
+	const struct checkpoint_records *records = &self->admin.group.records;
+
+	return &records->record[records->count - self->rows_left];
+}
 
 static void start(struct task *task)
 {
@@ -29,21 +42,83 @@ static void start(struct task *task)
 	consumer_admin_init(&self->admin, task->received_at, &order, seed);
 }
 
-static void put_rows(struct task *task, const struct consumer_admin *admin)
+static void put_content(struct listing *listing, const struct group_mode *mode, struct bytes record)
 {
+	[[gnu::cleanup(buffer_fini)]] struct buffer key = {};
+
+	listing_text(listing, RECORD_ROW_DATA, record);
+	if (mode->order != ORDER_BY_KEY)
+		return;
+	json_field_decode(criteria_skip_bom(record), bytes_of_text(mode->field), &key);
+	listing_text(listing, RECORD_ROW_KEY, buffer_bytes(&key));
+}
+
+/* Stops at a record whose content must be read first. A record that was deleted meanwhile has none. */
+static void put_records(struct task *task, struct admin_task *self)
+{
+	const struct group_checkpoint *group = &self->admin.group;
 	bool is_delayed = task->request.member[API_DELAYED].name != NULL,
-	     lists_groups = task->request.action == API_DO_LIST_GROUPS;
+	     wants_content = task->request.member[API_CONTENT].name != NULL;
 	struct column columns[RECORD_ROW_COLUMNS];
+	struct bytes content;
 
-	group_rows_record_columns(is_delayed, ROW_ENDS_WITH_CAUSE, columns);
-	struct listing *listing = listing_new_lines(&task->output, lists_groups ? group_rows_columns : columns);
+	group_rows_record_columns(is_delayed, wants_content ? ROW_ENDS_WITH_DATA : ROW_ENDS_WITH_CAUSE, columns);
+	struct listing *listing = listing_new_lines(&task->output, columns);
 
-	if (lists_groups)
-		group_rows_put(admin, listing);
-	for (size_t i = 0; !lists_groups && i < admin->group.records.count; i++)
-		if (group_rows_fill_record(admin, &admin->group.records.record[i], is_delayed, listing))
-			listing_end_row(listing);
+	for (; self->rows_left > 0; self->rows_left--) {
+		const struct checkpoint_record *record = next_record(self);
+
+		if (!group_rows_lists_record(&self->admin, record, is_delayed))
+			continue;
+		bool has_content = stream_page_find_record(buffer_bytes(&self->page), record->offset, &content);
+
+		if (wants_content && !has_content && !self->is_page_new)
+			break;
+		self->is_page_new = false;
+		(void)group_rows_fill_record(&self->admin, record, is_delayed, listing);
+		if (has_content)
+			put_content(listing, &group->mode, content);
+		listing_end_row(listing);
+	}
 	listing_free(listing);
+}
+
+/* Returns true once all records of the group are listed, and the caller has room for more. */
+static bool continue_records(struct task *task, struct admin_task *self)
+{
+	if (self->rows_left > 0)
+		put_records(task, self);
+	if (task->output.size > 0 && !task_next_page(task))
+		return false;
+	if (self->rows_left == 0)
+		return true;
+	stream_query_encode(&(struct stream_query){.kind = STREAM_QUERY_RECORDS, .number = next_record(self)->offset},
+		&task->command);
+	task_call(task, (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG});
+	return false;
+}
+
+static void take_page(struct task *task, struct admin_task *self, const struct client_fact *answer)
+{
+	if (answer->reason != OK || !stream_page_is_plain(answer->bytes)) {
+		task_fail(task, answer->reason != OK ? answer->reason : ERROR_MALFORMED);
+		return;
+	}
+	buffer_assign(&self->page, answer->bytes);
+	self->is_page_new = true;
+}
+
+static bool list_group(struct task *task, struct admin_task *self)
+{
+	if (task->request.action == API_DO_LIST_GROUPS) {
+		struct listing *listing = listing_new_lines(&task->output, group_rows_columns);
+
+		group_rows_put(&self->admin, listing);
+		listing_free(listing);
+	} else {
+		self->rows_left = self->admin.group.records.count;
+	}
+	return continue_records(task, self);
 }
 
 static void put_result(struct task *task, const struct consumer_admin *admin)
@@ -112,17 +187,18 @@ static void finish(struct task *task, const struct consumer_admin *admin)
 
 static void step(struct task *task)
 {
-	struct consumer_admin *admin = &((struct admin_task *)task->state)->admin;
+	struct admin_task *self = task->state;
+	struct consumer_admin *admin = &self->admin;
 	struct client_request request;
 	enum admin_step next;
 
 	if (!task->request.writes && !http_has_room(task->exchange) && !task_next_page(task))
 		return;
-	while ((next = consumer_admin_next(admin, task_now(task), &task->command, &request)) == ADMIN_LISTS) {
-		put_rows(task, admin);
-		if (task->output.size > 0 && !task_next_page(task))
+	if (self->rows_left > 0 && !continue_records(task, self))
+		return;
+	while ((next = consumer_admin_next(admin, task_now(task), &task->command, &request)) == ADMIN_LISTS)
+		if (!list_group(task, self))
 			return;
-	}
 	if (next == ADMIN_HAS_ENDED)
 		finish(task, admin);
 	else if (admin->has_changed && task_is_unwanted(task))
@@ -140,6 +216,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	struct consumer_admin *admin = &self->admin;
 	bool may_resend = task->user.call.request.is_idempotent && answer->reason != ERROR_OLDER_MEMBER;
 
+	if (self->rows_left > 0) {
+		take_page(task, self, answer);
+		return;
+	}
 	if (may_resend && !leader_call_take(task, &self->call, answer))
 		return;
 	consumer_admin_on_answer(admin, task_now(task), answer, self->call.was_resent);
@@ -152,7 +232,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 
 static void fini(struct task *task)
 {
-	consumer_admin_fini(&((struct admin_task *)task->state)->admin);
+	struct admin_task *self = task->state;
+
+	consumer_admin_fini(&self->admin);
+	buffer_fini(&self->page);
 }
 
 const struct task_handler handler_group_admin = {.size = sizeof(struct admin_task),

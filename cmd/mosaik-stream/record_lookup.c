@@ -1,18 +1,7 @@
 /* record_lookup.c - see record_lookup.h. */
 #include "cmd/mosaik-stream/record_lookup.h"
 
-#include "streams/records/records.h"
 #include "streams/replica/stream_batch.h"
-
-static bool find_in_page(struct bytes page, uint64_t offset, struct bytes *out)
-{
-	struct stream_batch batch;
-
-	while (stream_batch_next(&page, &batch))
-		if (stream_batch_clip(&batch, (struct range){offset, offset + 1}))
-			return records_next(&batch.records, out);
-	return false;
-}
 
 static void read_page(struct record_lookup *lookup, uint64_t offset)
 {
@@ -34,11 +23,11 @@ static void read_page(struct record_lookup *lookup, uint64_t offset)
 
 bool record_lookup_find(struct record_lookup *lookup, uint64_t offset, struct bytes *out)
 {
-	if (find_in_page(buffer_bytes(&lookup->page), offset, out))
+	if (stream_page_find_record(buffer_bytes(&lookup->page), offset, out))
 		return true;
 	if (!remote_is_cancelled(lookup->client->remote))
 		read_page(lookup, offset);
-	return find_in_page(buffer_bytes(&lookup->page), offset, out);
+	return stream_page_find_record(buffer_bytes(&lookup->page), offset, out);
 }
 
 void record_lookup_fini(struct record_lookup *lookup)

@@ -408,6 +408,13 @@ is_paced() {
 	is_paced out
 }
 
+@test "--idle of a plain consumer exits with 75 while --rate withholds its backlog" {
+	seq 5 | store
+	serve --data=d --rate 1/h
+	run -75 --separate-stderr mosaik-consume --idle 200ms -w "$(scaled 20)" s
+	[ "$output" = 1 ]
+}
+
 @test "--rate limits a group's backlog across its members, and a short --linger does not cut it off" {
 	seq 30 | store
 	ready mosaik-consume -e -j --as g s >other

@@ -49,6 +49,24 @@ has_run() { [ "$(xargs <ran)" = "$1" ]; }
 	post 404 stream/s/groups '{"as":"idle"}' '*"no-group"*'
 }
 
+@test "failed adds the content and key of records that lie in different pages" {
+	daemon 'stream s --lan --keep all'
+	gateway g
+	for key in a b c; do
+		printf '{"k":"%s"}\n{"k":"x","pad":"%0600000d"}\n' $key 0
+	done | mosaik-produce --replicated s
+	post 200 stream/s/create-group '{"as":"g","attempts":1,"order_by":"k"}'
+	post 200 stream/s/create-group '{"as":"h","attempts":1}'
+	background mosaik-consume --as g --order-by k s -q -- grep -c pad >g.out 2>g.err
+	background mosaik-consume --as h s -q -- grep -c pad >h.out 2>h.err
+	for group in g h; do
+		eventually post 200 stream/s/groups "{\"as\":\"$group\"}" '*"failed":3*'
+	done
+	post 200 stream/s/failed '{"content":true}'
+	[ "$reply" = "$(mosaik-stream failed s --content -j)" ]
+	[ "$(jq -r 'select(.group == "g") | .key + (.data | fromjson.k)' <<<"$reply" | xargs)" = 'aa bb cc' ]
+}
+
 @test "pause waits until nothing runs, and never denies a hold that it has committed" {
 	start
 	exec 8>gate && flock 8

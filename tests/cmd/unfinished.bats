@@ -108,6 +108,45 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	mosaik stream failed orders secret -j | jq -e '.last_error == null'
 }
 
+@test "--keep-stderr gives each failed record its own error, also after a batch" {
+	start h1
+	mosaik stream create orders -q --attempts 1 --backoff 1ms
+	seq 0 7 | mosaik produce --replicated orders
+	for group in single batched; do
+		[ $group = batched ] && options=(--batch 4) || options=()
+		mosaik stream create-group orders $group
+		background mosaik consume -q --as $group --keep-stderr "${options[@]}" orders -- \
+			sh -c '! grep "[0246]" >&2' 2>$group.errors
+	done
+	for group in single batched; do
+		eventually has_group $group failed 4
+		[ "$(mosaik stream failed orders $group -j | jq -r .last_error | xargs)" = '0 2 4 6' ]
+	done
+}
+
+@test "a signal stops a consumer and a watch whose command has filled an unread stderr" {
+	start h1
+	mosaik stream create orders -q
+	publish 1
+	mosaik map create m -q
+	mosaik map put m k v
+	is_full() { python3 -c 'import select, sys; sys.exit(bool(select.select([], [3], [], 0)[1]))' 3<>"$1"; }
+	readers=()
+	for reader in 'consume --as a orders' 'consume --as b --keep-stderr orders' 'map watch m --initial'; do
+		pipe=errors${#readers[@]}
+		mkfifo "$pipe"
+		# shellcheck disable=SC2086  # it is a list of words
+		background mosaik $reader -- sh -c 'head -c 1000000 /dev/zero >&2' 2<>"$pipe"
+		readers+=("$pid")
+		eventually is_full "$pipe"
+	done
+	kill "${readers[@]}"
+	for reader in "${readers[@]}"; do
+		status_of "$reader"
+		[ "$exit_status" = 143 ]
+	done
+}
+
 @test "an edit deletes finished records only with --force, and the last group leaves the rest" {
 	start h1
 	mosaik stream create orders -q

@@ -95,6 +95,7 @@ static const struct api_rule rules[API_MEMBERS] = {
 	[API_EVERY] = {"every", SYNTAX_DURATION, JOB_EVERY_MIN, JOB_SPAN_MAX},
 	[API_DONE] = {"done", SYNTAX_FLAG, 1, 1},
 	[API_RESULT] = {"result", SYNTAX_DATA, 0, 0},
+	[API_CONTENT] = {"content", SYNTAX_FLAG, 1, 1},
 	[API_NEXT] = {"next", SYNTAX_FLAG, 1, 1},
 };
 

@@ -83,6 +83,7 @@ enum api_member {
 	API_EVERY,
 	API_DONE,
 	API_RESULT,
+	API_CONTENT,
 	API_MEMBERS,
 };
 __extension__ typedef unsigned __int128 api_member_set;

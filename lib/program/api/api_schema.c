@@ -317,7 +317,7 @@ static void put_object(const struct api_object *object, struct buffer *out)
 		put_list("found", object->found, out);
 	if (object == &answers[API_GIVES_INFO] || object == &answers[API_GIVES_STREAM_INFO])
 		put_info_members(object, out);
-	group_rows_record_columns(false, ROW_ENDS_WITH_CAUSE, of_records);
+	group_rows_record_columns(false, ROW_ENDS_WITH_DATA, of_records);
 	if (object == &answers[API_GIVES_GROUPS] || object == &answers[API_GIVES_FAILED_RECORDS])
 		put_columns(object, object == &answers[API_GIVES_GROUPS] ? group_rows_columns : of_records, out);
 	close_object(&required, out);

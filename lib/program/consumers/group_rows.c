@@ -52,10 +52,15 @@ void group_rows_put(const struct consumer_admin *admin, struct listing *listing)
 	listing_end_row(listing);
 }
 
+bool group_rows_lists_record(const struct consumer_admin *admin, const struct checkpoint_record *record, bool is_delayed)
+{
+	return record->state == (is_delayed ? CHECKPOINT_WAITING : CHECKPOINT_FAILED) && record->offset >= admin->info.first;
+}
+
 bool group_rows_fill_record(const struct consumer_admin *admin, const struct checkpoint_record *record, bool is_delayed,
 	struct listing *listing)
 {
-	if (record->state != (is_delayed ? CHECKPOINT_WAITING : CHECKPOINT_FAILED) || record->offset < admin->info.first)
+	if (!group_rows_lists_record(admin, record, is_delayed))
 		return false;
 	struct failure_cause cause = failure_texts_get(admin->group.errors, record->offset);
 

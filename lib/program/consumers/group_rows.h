@@ -16,7 +16,8 @@ extern const struct column group_rows_columns[];
 /* The columns of failed or delayed records. */
 void group_rows_record_columns(bool is_delayed, enum record_row_end end, struct column out[RECORD_ROW_COLUMNS]);
 
-/* These two describe admin->group. */
+/* These three describe admin->group. */
+bool group_rows_lists_record(const struct consumer_admin *admin, const struct checkpoint_record *record, bool is_delayed);
 void group_rows_put(const struct consumer_admin *admin, struct listing *listing);
 /* Sets the cells of one of its records, without ending the row. Returns false if the listing omits that record. */
 bool group_rows_fill_record(const struct consumer_admin *admin, const struct checkpoint_record *record, bool is_delayed,

@@ -149,10 +149,13 @@ static bool has_ended(struct command_slot *slot, msec stop_at, struct guardian_e
 /* Status 0 would also acknowledge the jobs that the command has not read. */
 bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_end *end)
 {
+	bool is_sweeping = slot->leased.phase == LEASE_SUPERVISOR_ENDED;
+
 	error_tail_turn(slot->errors);
 	if (!has_ended(slot, stop_at, end))
 		return false;
-	error_tail_cut(slot->errors);
+	if (!is_sweeping) /* a second cut would discard the job's text */
+		error_tail_cut(slot->errors);
 	if (slot->command->style->batch.size > 0 && end->status == 0 && !end->lease_was_over &&
 		end->reading != CHILD_READ_ALL) {
 		slot->refusal = "the command did not read its whole batch";

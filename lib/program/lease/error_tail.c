@@ -11,6 +11,7 @@
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "core/work/retry_policy.h"
+#include "io/os/log_queue.h"
 #include "io/os/stdio.h"
 #include "program/lease/guardian.h"
 
@@ -89,7 +90,7 @@ void error_tail_close(struct error_tail *self)
 	if (self == NULL)
 		return;
 	drain(self);
-	pass_on(self, -1);
+	pass_on(self, LOG_QUEUE_EXIT_WAIT);
 	input_close(self->input);
 	close(self->ends[0]);
 	close(self->ends[1]);

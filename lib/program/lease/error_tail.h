@@ -13,7 +13,8 @@ struct error_tail;
 
 /* All other functions accept NULL, which this one returns if it gets no pipe; errno then has the reason. */
 struct error_tail *error_tail_open(struct uv_loop_s *loop);
-void error_tail_close(struct error_tail *self); /* blocks until the rest is passed on. The loop must run once more */
+/* Blocks until the rest is passed on, or our stderr has taken nothing for LOG_QUEUE_EXIT_WAIT. The loop must run once more. */
+void error_tail_close(struct error_tail *self);
 const int *error_tail_descriptor(const struct error_tail *self); /* for guardian_options.errors */
 
 void error_tail_turn(struct error_tail *self); /* call it after each event */

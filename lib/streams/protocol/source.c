@@ -715,7 +715,7 @@ static bool take_description(struct source *source, const struct stream_message 
 		source->policy = message->policy;
 	else if (message->kind == STREAM_HOLD && source->consumer->options.room > 0)
 		source->is_on_hold = message->is_on_hold;
-	else if (message->kind == STREAM_IDLE && source->consumer->options.room > 0)
+	else if (message->kind == STREAM_IDLE)
 		source->lease.reason = message->reason;
 	else
 		return false;

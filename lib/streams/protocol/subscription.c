@@ -510,6 +510,20 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 	return OK;
 }
 
+/* For a plain consumer. Nothing but the rate limit keeps its backlog from it for long. */
+static void report_rate_limit(struct subscription *subscription, msec now, struct outbox *out)
+{
+	const struct producer *producer = subscription->producer;
+	bool is_limited = producer->options.rate.records > 0 && !subscription_peeks(subscription) && subscription->lags &&
+		subscription->unsent < u64_min(producer->next, subscription->limit);
+	enum idle_reason reason = is_limited ? IDLE_WITHHELD : IDLE_UNKNOWN;
+
+	if (reason == subscription->terms.reason || !(subscription->link->skills & SKILL_V0_9))
+		return;
+	subscription->terms.reason = reason;
+	subscription_send(subscription, now, stream_wire_idle(reason), out);
+}
+
 static void answer_probe(struct subscription *subscription, msec now, msec time, struct outbox *out)
 {
 	struct lease_grant answer = {.from = time, .standing.progress = subscription->progress};
@@ -523,6 +537,8 @@ static void answer_probe(struct subscription *subscription, msec now, msec time,
 		return;
 	if (crew != NULL)
 		crew_report_reason(subscription, now, out);
+	else
+		report_rate_limit(subscription, now, out);
 	subscription_send(subscription, now, stream_wire_lease(&answer), out);
 }
 

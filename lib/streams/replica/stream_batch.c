@@ -180,6 +180,16 @@ bool stream_page_is_plain(struct bytes page)
 	return stream_page_is_valid(page) && !stream_page_has_compressed(page);
 }
 
+bool stream_page_find_record(struct bytes page, uint64_t offset, struct bytes *out)
+{
+	struct stream_batch batch;
+
+	while (stream_batch_next(&page, &batch))
+		if (stream_batch_clip(&batch, (struct range){offset, offset + 1}))
+			return records_next(&batch.records, out);
+	return false;
+}
+
 struct range stream_page_range(struct bytes page)
 {
 	struct range range = {UINT64_MAX, 0};

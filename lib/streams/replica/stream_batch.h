@@ -52,6 +52,7 @@ bool stream_page_has_compressed(struct bytes page); /* among the batches before 
 bool stream_page_is_plain(struct bytes page); /* it is valid, and has no compressed batch */
 /* The others need a valid page. */
 struct range stream_page_range(struct bytes page);
+bool stream_page_find_record(struct bytes page, uint64_t offset, struct bytes *out); /* in a plain one; *out is borrowed */
 size_t stream_page_plain_size(struct bytes page); /* bytes after stream_page_decompress */
 struct bytes stream_page_prefix(struct bytes page, size_t plain_max); /* the first batch, and those that fit after it */
 /*

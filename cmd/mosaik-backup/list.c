@@ -42,7 +42,7 @@ static void print_store(struct listing *listing, const struct backup_store *stor
 	listing_text(listing, KIND, bytes_of_text(backup_kind_name(store->shape.kind)));
 	listing_text(listing, TYPE_NAMES, buffer_bytes(&types));
 	listing_number(listing, CAPACITY, store->shape.capacity);
-	listing_number(listing, ENTRIES, store->entries);
+	listing_number(listing, ENTRIES, store->entries + store->done_jobs);
 	listing_number(listing, VERSION, store->version);
 	listing_number(listing, BYTES, store->content.size);
 	if (gmtime_r(&seconds, &utc) != NULL)

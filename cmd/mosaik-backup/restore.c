@@ -21,6 +21,7 @@
 #include "io/keys/key.h"
 
 #define STALL_MAX 30000 /* msec to wait for one reply, without -W */
+#define ADVISED_KEEP_DONE (UINT64_C(7) * 86400000) /* msec, if the backup lacks that setting */
 #define END_WITHIN 2000 /* msec; the store is already restored, so the cleanup must not delay the exit */
 
 struct job {
@@ -156,6 +157,18 @@ static int report_not_empty(const char *kind, const char *name, uint64_t entries
 	return EXIT_DATA;
 }
 
+static int report_not_kept(const struct remote *remote, const struct backup_store *saved)
+{
+	struct store_settings edit = {0};
+	char advice[ADVICE_SIZE];
+
+	store_settings_set_number(&edit, SETTING_KEEP_DONE,
+		saved->settings.keep_done > 0 ? saved->settings.keep_done : ADVISED_KEEP_DONE);
+	report("not-kept", NULL, "pqueue '%s' keeps no done jobs, but the backup has %" PRIu64 "; run %s", saved->name,
+		saved->done_jobs, remote_settings_advise(remote, &edit, advice));
+	return EXIT_CONFIG;
+}
+
 static int report_refusal(const struct remote *remote, const struct backup_restore *restore, const char *kind, const char *name)
 {
 	const struct store_settings lifted = {.named = SETTING_BIT(SETTING_CAPACITY)};
@@ -274,6 +287,8 @@ static int report_unchanged(struct remote *remote, const struct backup_restore *
 {
 	const char *kind = collection_kind_name(saved->shape.kind);
 
+	if (restore->error == OK && restore->verdict == STAGING_KEEPS_NO_DONE)
+		return report_not_kept(remote, saved);
 	if (restore->error == OK)
 		return report_refusal(remote, restore, kind, saved->name);
 	if (restore->error == ERROR_NO_CAPACITY) {

@@ -73,8 +73,13 @@ const char *job_report_refusal(const struct verb_call *call, char text[VALUES_PR
 		snprintf(text, VALUES_PROBLEM_SIZE, "the queue is full, so the job was not stored");
 		return "full";
 	}
-	snprintf(text, VALUES_PROBLEM_SIZE,
-		"a job with this key has another value, so the job was not stored; "
-		"use --replace to overwrite it, or 'add' for a unique key");
+	if (call->options->every == 0 && (call->options->at != 0 || call->options->delay > 0))
+		snprintf(text, VALUES_PROBLEM_SIZE,
+			"a job with this key has another value or repeats, so the job was not stored; "
+			"use 'add' for a unique key, or --replace if it does not repeat");
+	else
+		snprintf(text, VALUES_PROBLEM_SIZE,
+			"a job with this key has another value, so the job was not stored; "
+			"use --replace to overwrite it, or 'add' for a unique key");
 	return "exists";
 }

@@ -89,7 +89,8 @@ static void explain_no(struct task *task, enum outcome outcome)
 			may_evict ? "; 'edit' raises its capacity, and a queue that is not above it accepts 'evict'" : "");
 	else if (verb_is_push(task->request.verb))
 		api_fail(&task->error, 409, "exists",
-			"a job with this key has another value; use 'replace' to overwrite it, or add for a unique key");
+			"a job with this key has another value; use 'replace' to overwrite it, or add for a unique key. "
+			"A repeating job also refuses 'delay', and 'at' without 'every'");
 	else if (task->request.member[API_IF_REVISION].name)
 		api_fail(&task->error, 409, "mismatch", "the key does not have the required revision");
 	else if (verb_is_swap(task->request.verb))

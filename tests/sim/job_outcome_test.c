@@ -45,6 +45,9 @@ enum counter {
 	RUNS,
 	FAILED_RUNS,
 	SAME,
+	CHANGED_DUE,
+	REFUSED_TIMES,
+	REFUSED_RESTORES,
 	EDITS,
 	ELECTIONS,
 	SNAPSHOTS,
@@ -54,14 +57,15 @@ enum counter {
 };
 
 static const char *const counter_name[COUNTERS] = {"results", "expired results", "pushes of kept keys", "jobs with a time",
-	"runs of schedules", "failed runs", "repeated schedules", "edits", "elections", "snapshots", "restores",
-	"deaths of workers"};
+	"runs of schedules", "failed runs", "repeated schedules", "changes of due schedules", "refused times",
+	"refused restores", "edits", "elections", "snapshots", "restores", "deaths of workers"};
 
 static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 
 struct outcome_job { /* all times are msec since 1970 */
 	enum { JOB_IS_ABSENT, JOB_IS_OPEN, JOB_IS_DONE } state;
 	struct job_record plan; /* next_at: no run may begin earlier */
+	uint8_t priority;
 	uint64_t result;
 	msec done_at, kept_until;
 	msec claimed_at;
@@ -86,6 +90,7 @@ struct outcome_world {
 	struct outcome_job job[KEYS], saved[KEYS];
 	struct buffer backup, answer;
 	bool has_backup;
+	uint64_t saved_done; /* the done jobs in the backup */
 	struct outcome_worker worker[WORKERS];
 	msec swept_until; /* the latest time that a sweep has committed since the last restore */
 	uint64_t serial;
@@ -191,6 +196,15 @@ static struct result get_job(struct outcome_world *world, uint8_t key, struct jo
 	return result;
 }
 
+static bool is_in_phase(struct outcome_world *world, uint8_t key, enum pqueue_phase phase)
+{
+	struct pqueue_status status;
+	struct job_record record;
+	const struct result found = get_job(world, key, &record);
+
+	return found.outcome == OUTCOME_DONE && pqueue_status_read(&found, &status) && status.phase == phase;
+}
+
 static void pass_time(struct outcome_world *world, msec span)
 {
 	world->now += span;
@@ -292,7 +306,9 @@ static void save(struct outcome_world *world)
 		"a backup fails");
 	buffer_fini(&query);
 	buffer_assign(&world->backup, decode_answer(world).value[0]);
-	for (size_t i = 0; i < KEYS; i++) {
+	world->saved_done = 0;
+	for (uint8_t i = 0; i < KEYS; i++) {
+		world->saved_done += is_in_phase(world, i, PQUEUE_IS_DONE);
 		world->saved[i] = world->job[i];
 		if (!is_kept(world, &world->job[i]))
 			world->saved[i].kept_until = 0;
@@ -311,7 +327,15 @@ static void restore(struct outcome_world *world)
 	staging_part(&command, &upload, buffer_bytes(&world->backup));
 	(void)propose(world, &command);
 	staging_commit(&command, &upload);
-	require(world, propose(world, &command).outcome == OUTCOME_DONE, "a restore fails");
+	const struct result result = propose(world, &command);
+
+	if (world->saved_done > 0 && world->settings.keep_done == 0) {
+		require(world, staging_judge(COLLECTION_PQUEUE, &result, false) == STAGING_KEEPS_NO_DONE,
+			"a restore drops done jobs");
+		world->count[REFUSED_RESTORES]++;
+		return;
+	}
+	require(world, result.outcome == OUTCOME_DONE, "a restore fails");
 	staging_end(&command, &upload);
 	(void)propose(world, &command);
 	update_views(world);
@@ -343,7 +367,8 @@ static bool push(struct outcome_world *world, size_t member, uint8_t key, unsign
 {
 	struct buffer plain = {0}, conditional = {0}, records = {0}, command = {0};
 
-	pqueue_push(&plain, &(struct pqueue_entry){.key = bytes_of(&key, 1)});
+	pqueue_push(&plain,
+		&(struct pqueue_entry){.priority = bytes_of(&world->job[key].priority, 1), .key = bytes_of(&key, 1)});
 	pqueue_push_with(job_record_is_plan(plan) ? &conditional : &command, conditions, buffer_bytes(&plain));
 	outcome_add_record(&records, plan);
 	if (job_record_is_plan(plan))
@@ -380,21 +405,34 @@ static msec start_after(const struct job_record *plan, msec time)
 static void push_schedule(struct outcome_world *world, uint8_t key)
 {
 	struct outcome_job *job = &world->job[key];
-	struct job_record plan = {.at = job->plan.at, .every = job->plan.every};
+	struct job_record plan = {.at = job->plan.at, .every = job->plan.every}, before, after;
 	size_t member = below(world, MEMBERS);
+	msec wall = world->now + world->view[member].earliest_ahead;
 
 	if (job->state == JOB_IS_OPEN && below(world, 4) > 0) {
 		require(world, !push(world, member, key, PQUEUE_ABSENT_OR_EQUAL, &plan), "the same schedule is stored again");
+		require(world, !push(world, member, key, 0, &(struct job_record){.at = wall + 1 + (msec)below(world, AT_MAX)}),
+			"a schedule accepts a run that it may drop");
 		world->count[SAME]++;
+		world->count[REFUSED_TIMES]++;
 		return;
 	}
-	plan.at = below(world, 2) == 0 ? 0 : wall_of(world) - AT_MAX + (msec)below(world, 2 * AT_MAX);
-	plan.every = JOB_EVERY_MIN + (msec)below(world, PERIOD_MAX - JOB_EVERY_MIN);
-	if (!push(world, member, key, PQUEUE_ABSENT_OR_EQUAL, &plan))
-		return;
-	plan.next_at = start_after(&plan, world->now + world->view[member].earliest_ahead);
-	*job = (struct outcome_job){.state = JOB_IS_OPEN, .plan = plan};
+	if (job->state != JOB_IS_OPEN || below(world, 2) == 0) {
+		plan.at = below(world, 2) == 0 ? 0 : wall_of(world) - AT_MAX + (msec)below(world, 2 * AT_MAX);
+		plan.every = JOB_EVERY_MIN + (msec)below(world, PERIOD_MAX - JOB_EVERY_MIN);
+	}
+	(void)get_job(world, key, &before);
+	bool is_due = before.every > 0 && (before.phase != PLAN_WAITING || before.next_at <= wall);
+
+	job->priority++;
+	require(world, push(world, member, key, PQUEUE_ABSENT_OR_EQUAL, &plan), "a changed schedule is skipped");
+	(void)get_job(world, key, &after);
+	require(world, is_due == (after.phase == PLAN_STARTED), "a change of a schedule drops or adds a run");
+	require(world, !is_due || !is_in_phase(world, key, PQUEUE_IS_DELAYED), "a change of a schedule delays its run");
+	plan.next_at = is_due ? 0 : start_after(&plan, wall);
+	*job = (struct outcome_job){.state = JOB_IS_OPEN, .plan = plan, .priority = job->priority};
 	world->swept_until = 0; /* this member's clock may be behind that of an earlier sweep */
+	world->count[CHANGED_DUE] += is_due;
 	trace(world, "schedule", key);
 }
 

@@ -7,6 +7,7 @@
 #include "core/base/memory.h"
 #include "core/base/text.h"
 #include "stores/collections/sequence.h"
+#include "stores/outcomes/job_table.h"
 #include "core/wire/cbor.h"
 
 #define FIRST_LINE BACKUP_MAGIC "1\n"
@@ -80,6 +81,19 @@ static bool is_entry(struct bytes item)
 	return cbor_peek(&in) == CBOR_BYTES;
 }
 
+static bool is_done_job(struct bytes item)
+{
+	struct stored_job job;
+	struct cbor in;
+
+	cbor_init_list(&in, item, SIZE_MAX);
+	if (cbor_peek(&in) != CBOR_NULL)
+		return false;
+	cbor_null(&in);
+	cbor_skip(&in);
+	return job_table_decode(cbor_bytes(&in), &job) && !job_record_is_plan(&job.record);
+}
+
 /* Reads the items up to the mark that ends them. Returns false if there is no such mark. */
 static bool read_content(struct bytes *rest, struct backup_store *store)
 {
@@ -89,6 +103,7 @@ static bool read_content(struct bytes *rest, struct backup_store *store)
 		if (!sequence_next(rest, &item))
 			return false;
 		store->entries += is_entry(item);
+		store->done_jobs += store->shape.kind == COLLECTION_PQUEUE && is_done_job(item);
 		backup_pager_count(store->pager, item.size);
 	}
 	store->content = bytes_of(start.data, start.size - rest->size);

@@ -41,6 +41,7 @@ struct backup_store {
 
 	/* Set by the reader. */
 	uint64_t entries;       /* without the items for leases and TTLs; 0 for a stream */
+	uint64_t done_jobs;     /* of a queue; they are not among `entries` */
 	struct bytes content;   /* borrowed from the file */
 	struct backup_pager *pager;   /* of the file; may be NULL */
 	struct id hash;         /* BLAKE3 of `content` */

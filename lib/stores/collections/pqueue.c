@@ -321,6 +321,7 @@ void pqueue_pushes_jobs(struct call *call)
 {
 	struct walk jobs = {.rest = cbor_bytes(&call->in), .mask = call->self->kind->mask}, check = jobs;
 	struct pqueue_job_state state;
+	enum outcome refusal = OUTCOME_FULL;
 	uint64_t count = 0, put_in = 0;
 	struct tree_entry *out;
 	struct parts parts;
@@ -335,10 +336,14 @@ void pqueue_pushes_jobs(struct call *call)
 		return;
 	}
 	while (pqueue_walk_job(&jobs, &parts, &state)) {
+		if (schedule_forbids(call, parts.part[PART_KEY], state.delay, &(struct job_record){0})) {
+			refusal = OUTCOME_MISMATCH;
+			continue;
+		}
 		put_in += pqueue_push_one(call, &parts, &state, &out) != PUSHED_NOT;
 		tree_entry_drop(out);
 	}
-	call_outcome(call, put_in > 0 ? OUTCOME_DONE : count > 0 ? OUTCOME_FULL : OUTCOME_NOTHING, put_in);
+	call_outcome(call, put_in > 0 ? OUTCOME_DONE : count > 0 ? refusal : OUTCOME_NOTHING, put_in);
 }
 
 /* Changes the priority or the value of an entry. `with` holds the key and the part to change. */

@@ -124,6 +124,10 @@ static bool offer(struct call *call, struct pqueue_intake *intake, const struct 
 		intake->report.differing++;
 		return false;
 	}
+	if (schedule_forbids(call, parts->part[PART_KEY], state->delay, &record)) {
+		intake->report.differing++;
+		return false;
+	}
 	if (job_record_is_set(&record) && !job_record_is_plan(&record)) {
 		done_load(call, parts, &record);
 		intake->report.stored++;

@@ -89,8 +89,11 @@ enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const 
 /* Removes a job that is not done. Returns its entry, which the caller must drop, or NULL. */
 struct tree_entry *pqueue_take(struct call *call, struct bytes key);
 
-/* pqueue_schedule.c. No key may borrow from `plans`. Those that return a bool, except the first, return whether they applied. */
+/* pqueue_schedule.c. No key may borrow from `plans`. Each schedule_on_* with a bool returns whether it applied. */
 bool schedule_is_same(const struct collection *self, const struct parts *parts, const struct job_record *wanted);
+/* Whether a push would give a repeating job a second time to wait for. Its one entry cannot have two. delay: msec. */
+bool schedule_forbids(const struct call *call, struct bytes key, uint64_t delay, const struct job_record *wanted);
+bool schedule_repeats(const struct collection *self, struct bytes key);
 enum pushed schedule_push(struct call *call, const struct parts *parts, struct pqueue_job_state state, struct job_record plan,
 	struct tree_entry **out);                                        /* like pqueue_push_one */
 void schedule_on_push(struct collection *self, struct bytes key);    /* a repeating job gets an extra run */

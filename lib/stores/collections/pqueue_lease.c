@@ -307,7 +307,7 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 		lease->tries = 0; /* a changed job is a new job */
 		delay = 0;
 	}
-	if (status != LEASE_NO_STATUS)
+	if (status != LEASE_NO_STATUS && !schedule_repeats(call->self, key))
 		suspect_forget(call->self, key); /* its worker has survived it */
 	else if (suspect_is_excused(call->self, key))
 		suspect_set(call->self, key, false);
@@ -446,6 +446,8 @@ static bool settle(struct call *call, enum pqueue_settlement settlement, struct 
 		return false;
 	bool holds = lease.form != LEASE_REVOKED;
 
+	if (settlement == PQUEUE_FAILS_IN_BATCH && holds && schedule_repeats(call->self, key))
+		suspect_set(call->self, key, false);
 	if (settlement == PQUEUE_EXTENDS && holds && failure->delay != MSEC_NEVER)
 		lease.span = (uint32_t)msec_max(lease.span, failure->delay);
 	if (settlement == PQUEUE_FAILS_IN_BATCH && !is_last_attempt(&lease) && lease.shared < SHARED_RUNS_MAX)

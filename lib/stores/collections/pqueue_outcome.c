@@ -218,7 +218,7 @@ enum error outcome_prepare(const struct collection *self, msec now, struct bytes
 	struct cbor in;
 	uint64_t op = command_open(&in, command);
 
-	if (op == HOLD_CLAIM || op == PQUEUE_TAKE_MIN || op == PQUEUE_TAKE_MAX)
+	if (op == HOLD_CLAIM || op == PQUEUE_TAKE_MIN || op == PQUEUE_TAKE_MAX || op == OUTCOME_OP_BEGIN_RESTORE)
 		return awaits_setting(self) ? ERROR_BUSY : OK;
 	if (op != OUTCOME_OP_PUSH)
 		return OK;

@@ -8,6 +8,9 @@
  *
  * A repeating job keeps its one entry in the queue, so its runs cannot overlap. A waiting job also has next_at as its due
  * time (collection_expiry.c), which keeps it out of the order. The plan of a job that does not repeat ends at its start.
+ *
+ * A period may end before the halving of a batch does. So a repeating job that fails in a batch becomes a suspect
+ * (pqueue_workers.h), which runs alone, and stays one until it succeeds.
  */
 #include "stores/collections/pqueue_internal.h"
 
@@ -84,15 +87,20 @@ bool schedule_is_same(const struct collection *self, const struct parts *parts, 
 		collection_same_value(self, present.part[PART_VALUE], parts->part[PART_VALUE]);
 }
 
-/* A schedule that the key already has keeps its last outcome. Only another schedule replaces it. */
+bool schedule_forbids(const struct call *call, struct bytes key, uint64_t delay, const struct job_record *wanted)
+{
+	struct job_record plan;
+
+	return wanted->every == 0 && (delay > 0 || wanted->at > call->wall) && find_repeating(call->self, key, &plan);
+}
+
+/* A schedule that the key already has keeps its last outcome. */
 static void store_plan(struct collection *self, struct bytes key, const struct job_record *wanted)
 {
 	struct job_record plan;
 
 	if (!find_repeating(self, key, &plan) || wanted->ending != JOB_HAS_NOT_ENDED)
 		plan = *wanted;
-	else if (wanted->every == 0)
-		return;
 	plan.at = wanted->at;
 	plan.every = wanted->every;
 	plan.next_at = wanted->next_at;
@@ -100,9 +108,31 @@ static void store_plan(struct collection *self, struct bytes key, const struct j
 	put_plan(self, key, &plan);
 }
 
+/* A run that is due stays due. One that is running starts again, like any job that is changed. */
+static enum pushed change_schedule(struct call *call, const struct parts *parts, const struct job_record *old,
+	struct job_record plan, struct tree_entry **out)
+{
+	bool is_due = old->phase != PLAN_WAITING || old->next_at <= call->wall;
+
+	plan.phase = is_due ? PLAN_STARTED : PLAN_WAITING;
+	plan.next_at = job_record_next_start(&plan, call->wall);
+	if (plan.at == old->at && plan.every == old->every) /* this member's clock may be behind that of the last sweep */
+		plan.next_at = msec_max(plan.next_at, old->next_at);
+	enum pushed pushed = pqueue_push_one(call, parts, &(struct pqueue_job_state){.delay = !is_due}, out);
+
+	if (!is_due)
+		(void)delay_until(call->self, parts->part[PART_KEY], plan.next_at);
+	store_plan(call->self, parts->part[PART_KEY], &plan);
+	return pushed;
+}
+
 enum pushed schedule_push(struct call *call, const struct parts *parts, struct pqueue_job_state state, struct job_record plan,
 	struct tree_entry **out)
 {
+	struct job_record old;
+
+	if (plan.every > 0 && plan.next_at == 0 && find_repeating(call->self, parts->part[PART_KEY], &old))
+		return change_schedule(call, parts, &old, plan, out);
 	if (plan.every == 0 && plan.at <= call->wall)
 		return pqueue_push_one(call, parts, &state, out);
 	if (plan.every == 0 || plan.next_at == 0)
@@ -130,11 +160,21 @@ static void rest(struct call *call, struct bytes key, struct job_record *plan)
 	if (delay_until(call->self, key, plan->next_at))
 		call_changed(call, CHANGE_REMOVE, &parts);
 	hold_remove(call->self, key);
-	suspect_forget(call->self, key);
+	if (plan->ending == JOB_ENDED_DONE)
+		suspect_forget(call->self, key);
+	else if (suspect_is_excused(call->self, key))
+		suspect_set(call->self, key, false);
 	control_set_error(call->self, key, bytes_of(NULL, 0));
 	plan->phase = PLAN_WAITING;
 	plan->ended_at = 0;
 	put_plan(call->self, key, plan);
+}
+
+bool schedule_repeats(const struct collection *self, struct bytes key)
+{
+	struct job_record plan;
+
+	return find_repeating(self, key, &plan);
 }
 
 bool schedule_on_done(struct call *call, struct bytes key, uint32_t attempts)

@@ -78,6 +78,8 @@ enum staging_verdict staging_judge(enum collection_kind kind, const struct resul
 		return is_repeated_commit ? STAGING_UNKNOWN : STAGING_DISCARDED;
 	if (result->outcome == OUTCOME_RANGE && result->count > 0)
 		return STAGING_NOT_EMPTY;
+	if (result->outcome == OUTCOME_TYPE && result->count > 0)
+		return STAGING_KEEPS_NO_DONE;
 	if (result->outcome == OUTCOME_MISMATCH)
 		return kind == COLLECTION_ONCE ? STAGING_ONCE_SET : STAGING_JOBS_RUNNING;
 	return result->outcome == OUTCOME_FULL ? STAGING_OVER_CAPACITY : STAGING_INVALID;
@@ -313,14 +315,17 @@ static void part(struct call *call)
 static struct result judge_commit(const struct collection *self, enum staging_op op, const struct id *digest)
 {
 	const struct staging *staging = self->staging;
-	uint64_t running = pqueue_running(self);
+	const struct collection *hidden = staging->hidden.self;
+	uint64_t running = pqueue_running(self), saved_done = tree_count(&hidden->done.entries);
 	uint64_t entries = tree_count(&self->tree) + tree_count(&self->done.entries);
 
 	if (!id_equal(digest, &staging->received.digest) || blob_size(staging->carry) > 0)
 		return (struct result){.outcome = OUTCOME_RANGE};
 	if (op == STAGING_FILL && entries > 0)
 		return (struct result){.outcome = OUTCOME_RANGE, .count = entries};
-	if (running > 0 || changes_once(self, staging->hidden.self))
+	if (saved_done > 0 && self->keep_done == 0)
+		return (struct result){.outcome = OUTCOME_TYPE, .count = saved_done};
+	if (running > 0 || changes_once(self, hidden))
 		return (struct result){.outcome = OUTCOME_MISMATCH, .count = running};
 	return (struct result){.outcome = OUTCOME_DONE, .count = 1}; /* a repeated COMMIT has the count 0 */
 }

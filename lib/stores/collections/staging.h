@@ -47,6 +47,7 @@ enum staging_verdict {
 	STAGING_NOT_EMPTY,    /* FILL; result.count: the entries */
 	STAGING_ONCE_SET,     /* to another value */
 	STAGING_OVER_CAPACITY, /* result.count: the queue's capacity */
+	STAGING_KEEPS_NO_DONE, /* the queue would delete the saved done jobs; result.count: how many */
 	STAGING_INVALID       /* the parts are incomplete, or are not items of this collection */
 };
 

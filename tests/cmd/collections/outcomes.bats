@@ -10,6 +10,7 @@ has_len() { [ "$(mosaik pqueue len jobs "${@:2}")" = "$1" ]; }
 shows() { [ "$(mosaik pqueue get jobs "$1" -o "$2" | xargs)" = "$3" ]; } # KEY COLUMNS TEXT
 member() { mosaik pqueue get jobs "$1" -j | jq -r ".$2"; }
 is_dated() { [ "$(member "$1" "$2")" != null ]; }
+has_succeeded() { [ "$(member "$1" last_run)" = "done" ]; }
 serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 keep() { serve "$@" && mosaik pqueue edit jobs --keep-done 1h -w "$(scaled 20)"; }
 
@@ -148,4 +149,60 @@ keep() { serve "$@" && mosaik pqueue edit jobs --keep-done 1h -w "$(scaled 20)";
 	mosaik backup restore --create --all saved
 	eventually is_dated every-late failed_at
 	mosaik pqueue dump jobs | jq -c 'del(.mosaik.finished_at)' | cmp - <(jq -c 'del(.mosaik.finished_at)' dumped)
+}
+
+@test "a changed schedule keeps its due run, and refuses a single run at another time" {
+	keep
+	mosaik pqueue push jobs 1 tick x --every 24h --at 2200-01-01Z
+	for later in '--at 2201-01-01Z' '--delay 1h' '--delay 1h --replace' '--delay 1h --replace --evict'; do
+		# shellcheck disable=SC2086
+		run -1 mosaik pqueue push jobs 1 tick x $later
+		[[ $output == *"error[exists]"*repeats*"does not repeat"* ]]
+	done
+	mosaik pqueue push jobs 2 tick x --every 24h --at 2200-01-01Z
+	shows tick state,ready_at 'delayed 2200-01-01T00:00:00Z'
+
+	mosaik pqueue push jobs 2 tick x
+	mosaik pqueue push jobs 3 tick x --every 24h --at 2200-01-01Z
+	has_len 1
+	background mosaik pqueue work jobs -q --reply -F raw -- sh -c '[ -e started ] && exec cat; touch started; exec tail -f started'
+	eventually test -e started
+	mosaik pqueue push jobs 3 tick y --replace --every 1h --at 2201-01-01Z
+	eventually shows tick state,ready_at 'delayed 2201-01-01T00:00:00Z'
+	[ "$(mosaik pqueue result jobs tick)" = y ]
+}
+
+@test "schedules that have failed in a batch run alone, even if a period is too short for the halving" {
+	keep --backoff 1h
+	for key in a b c d; do
+		mosaik pqueue push jobs 1 "$key" "$key" --every 1s
+	done
+	eventually has_len 4
+	background mosaik pqueue work jobs -q --batch 4 -- sh -c '! grep -qx a'
+	for key in b c d; do
+		eventually has_succeeded "$key"
+	done
+	[ "$(member a last_run)" = failed ]
+}
+
+@test "a restore neither drops done jobs nor erases them unasked" {
+	keep
+	mosaik pqueue push jobs 1 a first
+	mosaik pqueue work jobs -c 1 --reply -- cat
+	mosaik backup save saved jobs
+	[ "$(mosaik backup list saved -o entries)" = 1 ]
+	mosaik pqueue push jobs 1 b second
+	mosaik pqueue work jobs -c 1 --reply -- cat
+	run -65 mosaik backup restore saved --all
+	[[ $output == *"error[not-empty]"*"has 2 entries"* ]]
+	has_len 2 --done
+
+	mosaik pqueue edit jobs --keep-done none
+	mosaik pqueue push jobs 1 c third
+	run -78 mosaik backup restore saved jobs
+	[[ $output == *"error[not-kept]"*"mosaik pqueue edit jobs --keep-done 1h"* ]]
+	has_len 1
+	mosaik pqueue edit jobs --keep-done 1h
+	mosaik backup restore saved jobs
+	[ "$(mosaik pqueue result jobs a)" = first ]
 }

@@ -158,7 +158,7 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 			static char text[4];
 
 			if (argc > 1)
-				return strcpy(text, argv[1])[0];
+				return *(char *)memcpy(text, argv[1], strlen(argv[1]));
 			return swap(1) + swap(1);
 		}
 	END

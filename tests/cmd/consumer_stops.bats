@@ -53,25 +53,27 @@ stalled() {
 	eventually is_stalled
 }
 
-@test "a signal while the pipe is full leaves whole lines, and the next consumer continues after them" {
+@test "a signal while the pipe is full leaves whole lines, and the next consumer gets the unread ones, marked" {
 	seq 400000 >in
 	serve in
 	stalled
 	stop "$consumer"
 	cat <&6 >first
 	drain
-	cmp in <(cat first && rest)
-	[ -z "$(marked)" ]
+	cmp in <(rest)
+	cmp first <(marked)
 }
 
-@test "a group member that is stopped with a full pipe acknowledges exactly its JSON lines" {
+@test "a group member that is stopped with a full pipe acknowledges none of its unread JSON lines" {
 	seq 20000 >in
 	serve in
 	stalled --as crew -j
 	stop "$consumer"
 	jq -r .data <&6 >first
 	drain --as crew
-	cmp in <({ cat first && rest; } | sort -n)
+	cmp in <(rest | sort -n)
+	[ -s first ]
+	[ -z "$(comm -23 <(sort first) <(marked | sort))" ]
 }
 
 @test "-W stops a filtering consumer at a record boundary" {
@@ -83,7 +85,8 @@ stalled() {
 	cat <&6 >first
 	[ -s first ]
 	drain
-	cmp <(grep ^1 in) <({ cat first && rest; } | grep ^1)
+	cmp first <(grep ^1 in | head -n "$(wc -l <first)")
+	cmp <(grep ^1 in) <(rest | grep ^1)
 }
 
 @test "records that were still in a closed pipe are redelivered and marked" {

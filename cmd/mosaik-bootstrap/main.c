@@ -106,7 +106,8 @@ static bool awaits_pool(struct bootstrap *bootstrap)
 		return now < bootstrap->session.started_at + FOUNDING_WAIT_MAX;
 	if (bootstrap->joined_by == 0)
 		return false;
-	bool has_joined = pool_service_is_ready(bootstrap->pool, &reasons) && lock_service_readiness(bootstrap->keeper) == READINESS_READY;
+	bool has_joined = pool_service_is_ready(bootstrap->pool, &reasons) && stores_can_serve(bootstrap->stores, &reasons) &&
+		lock_service_readiness(bootstrap->keeper) == READINESS_READY;
 
 	buffer_fini(&reasons);
 	if (!has_joined && now >= bootstrap->joined_by)

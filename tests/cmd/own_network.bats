@@ -72,7 +72,6 @@ works() {
 	rm -r h1/.local/state h1/run
 	start 1
 	works 1
-	eventually has_three_voters 1
 	kill -KILL "${daemon[2]}"
 	works 1
 

@@ -96,7 +96,7 @@ static const struct {
 	{"backup", "save restore"},
 	{"node", "drain resume remove dismiss recover rekey end-upgrade rebalance"},
 	{"access", "issue invite join hosts enforce revoke"},
-	{"key", "gen pub network ticket"},
+	{"key", "gen pub network code ticket"},
 	{"tdx", "quote verify show"},
 };
 

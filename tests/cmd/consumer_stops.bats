@@ -89,6 +89,22 @@ stalled() {
 	cmp <(grep ^1 in) <(rest | grep ^1)
 }
 
+@test "a stop after the end marker leaves the unread records in the spool" {
+	seq 1000 >in
+	mkfifo pipe
+	exec 6<>pipe
+	background mosaik-produce --data queue s <in 6>&- 2>produce.err
+	producer=$pid
+	background mosaik-consume s >pipe 6>&- 2>consume.err
+	has_all() { python3 -c 'import fcntl, sys, termios; sys.exit(int.from_bytes(fcntl.ioctl(0, termios.FIONREAD, bytes(4)), sys.byteorder) != 3893)' <pipe; }
+	eventually has_all
+	stop "$pid"
+	status_of "$producer"
+	[ "$exit_status" != 0 ]
+	background mosaik-produce --data queue s </dev/null 2>produce.err
+	mosaik-consume -e s | cmp - in
+}
+
 @test "records that were still in a closed pipe are redelivered and marked" {
 	seq 100 >in
 	serve in

@@ -123,6 +123,12 @@ bool consume_awaits_reader(const struct consume *consume, msec now)
 		!(output->has_lost_reader(self) && (consume->signal != 0 || consume_may_lose_reader(consume)));
 }
 
+static bool has_given_up_reader(const struct consume *consume)
+{
+	return (consume->signal != 0 || consume->now >= consume->deadline) && !consume_has_commands(consume) &&
+		acknowledges_for_good(consume) && consume_output(consume)->unread(consume->options.self) > 0;
+}
+
 /* A file is synced when an end marker or the exit waits for that. */
 bool consume_settle(struct consume *consume)
 {
@@ -137,6 +143,8 @@ bool consume_settle(struct consume *consume)
 	}
 	if (!consume_runner_is_idle(consume))
 		return true;
+	if (has_given_up_reader(consume))
+		readings_cut(readings); /* an end marker would acknowledge the unread records too */
 	if (readings->sync != READINGS_SYNCING && consume_is_reading(consume) && readings->ended.count == 0 &&
 		!output->is_settled(self))
 		return true;

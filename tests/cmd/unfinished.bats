@@ -59,14 +59,15 @@ take() { mosaik consume --as "$1" -c "$2" "${@:3}" orders | xargs; }
 	mosaik stream create orders -q --keep unfinished --quota 64K
 	mosaik stream create-group orders billing
 	head -c 150000 /dev/urandom | base64 -w 1000 >records
-	head -n 100 records | mosaik produce --replicated orders
-	background mosaik produce --replicated orders < <(tail -n +101 records) 2>producer.err
+	head -c 75000 /dev/urandom | base64 -w 0 >large && echo >>large
+	mosaik produce --replicated orders <large # one record, because the quota could stop a second batch
+	background mosaik produce --replicated orders <records 2>producer.err
 	eventually grep -q 'quota is reached' producer.err
 	has_info first,state '0 full'
 	eventually eval "mosaik status | grep \"stream 'orders' .* of its quota.*'mosaik stream edit orders --quota \""
 	gateway g
 	post 503 stream/orders/append '{"data":"x"}' '*"error":"full"*quota*'
-	mosaik consume --as billing -c 200 orders | cmp - records
+	mosaik consume --as billing -c 201 orders | cmp - <(cat large records)
 	eventually has_info records,state '0 open'
 }
 

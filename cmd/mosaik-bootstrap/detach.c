@@ -170,6 +170,15 @@ static _Noreturn void exit_ready(const struct common *common)
 	exit(status);
 }
 
+static void require_joined(const struct detach_log *log, pid_t daemon)
+{
+	if (find_holder(log, BYTE_OUTSIDE) == daemon)
+		fail(EXIT_TEMPORARY, "not-joined", NULL,
+			"the daemon has not entered the pool yet, and keeps trying; 'mosaik status' and '%s' show why; "
+			"if no host has the pool's data, restart it once with --expect 1; to stop it, run: kill %d",
+			log->path, (int)daemon);
+}
+
 static _Noreturn void await_daemon(const struct common *common, const struct detach_log *log, int ready)
 {
 	static const int stops[] = {SIGINT, SIGTERM, SIGHUP};
@@ -181,11 +190,7 @@ static _Noreturn void await_daemon(const struct common *common, const struct det
 	if (!read_answer(ready, address) || received_signal != 0)
 		exit_as_daemon(log);
 	show_log(log, ": warning: ");
-	if (find_holder(log, BYTE_OUTSIDE) == daemon_pid)
-		fail(EXIT_TEMPORARY, "not-joined", NULL,
-			"the daemon has not entered the pool yet, and keeps trying; 'mosaik status' and '%s' show why; "
-			"if no host has the pool's data, restart it once with --expect 1; to stop it, run: kill %d",
-			log->path, (int)daemon_pid);
+	require_joined(log, daemon_pid);
 	inform("the daemon is ready, and logs to '%s'; to stop it, run: kill %d", log->path, (int)daemon_pid);
 	fputs(address, stdout);
 	exit_ready(common);
@@ -200,6 +205,7 @@ void detach_start(struct bootstrap_settings *settings, bool is_bare)
 	const pid_t running = find_running(&log);
 
 	if (running != 0 && is_bare) {
+		require_joined(&log, running);
 		inform("the daemon is already running, and logs to '%s'; to stop it, run: kill %d", log.path, (int)running);
 		exit_ready(&settings->common);
 	}
@@ -220,9 +226,9 @@ void detach_set_serving(const struct bootstrap_settings *settings, bool is_servi
 		set_lock(BYTE_SERVING, is_serving ? F_WRLCK : F_UNLCK);
 }
 
-void detach_set_outside(void)
+void detach_set_outside(bool is_outside)
 {
-	set_lock(BYTE_OUTSIDE, F_WRLCK);
+	set_lock(BYTE_OUTSIDE, is_outside ? F_WRLCK : F_UNLCK);
 }
 
 void detach_send_address(const struct bootstrap_settings *settings, const char *address)

@@ -19,7 +19,7 @@ void detach_start(struct bootstrap_settings *settings, bool is_bare);
 void detach_set_serving(const struct bootstrap_settings *settings, bool is_serving);
 /* Passes the daemon's address to the parent, which prints it. Call it before session_ready. */
 void detach_send_address(const struct bootstrap_settings *settings, const char *address);
-/* Call it before the daemon is ready: it has not entered its pool in time, so the waiting command exits with status 75. */
-void detach_set_outside(void);
+/* While the daemon is late in entering its pool, the waiting command and later ones exit with status 75. */
+void detach_set_outside(bool is_outside);
 
 #endif

@@ -110,14 +110,18 @@ static bool awaits_pool(struct bootstrap *bootstrap)
 		lock_service_readiness(bootstrap->keeper) == READINESS_READY;
 
 	buffer_fini(&reasons);
-	if (!has_joined && now >= bootstrap->joined_by)
-		detach_set_outside();
+	if (has_joined || now >= bootstrap->joined_by)
+		detach_set_outside(!has_joined);
+	if (has_joined)
+		bootstrap->joined_by = 0;
 	return !has_joined && now < bootstrap->joined_by;
 }
 
 /* It listens from the start on; whoever waits for it wants to ask its stores, too. */
 static void tell_ready(struct bootstrap *bootstrap)
 {
+	if (bootstrap->is_ready && bootstrap->joined_by != 0 && !bootstrap->session.leaving)
+		(void)awaits_pool(bootstrap); /* for a later --detach */
 	if (bootstrap->is_ready || bootstrap->session.leaving || !stores_are_tried(bootstrap->stores) ||
 		!pool_service_has_opened(bootstrap->pool))
 		return;

@@ -112,6 +112,7 @@ works() {
 	MOSAIK_BIND=$address run as a mosaik bootstrap --detach
 	adopt_detached - <<<"$output"
 	[[ $status = 75 && $output == *'error[not-joined]'*'--expect 1'* ]]
+	run -75 as a mosaik bootstrap --detach
 	eventually grep 'until this server joins a lock group' a/.local/state/mosaik/*/bootstrap.log
 	run ! grep 'the leader is' a/.local/state/mosaik/*/bootstrap.log
 	kill "$pid"

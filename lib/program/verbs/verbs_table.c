@@ -303,7 +303,7 @@ static const struct verb pqueue_verbs[] = {
 		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
 		"not that of a failed job. With -, read the keys from stdin. With --now, end\n"
 		"the backoff of these waiting jobs instead; without a KEY, of all. With\n"
-		"--assume-dead, end the leases that a dead worker has on these keys."}, .action = VERB_DO_RETRY},
+		"the option --assume-dead, end the leases of a dead worker on these keys."}, .action = VERB_DO_RETRY},
 	{{"pause", "STORE", "start no more jobs", WRITES,
 		"Give no job to any worker until resume. Running jobs finish; pushes succeed.\n"
 		"With -w DUR, also wait until no job runs."},

@@ -231,6 +231,6 @@ ttl_is_below() { [ "$(mosaik-map ttl m lease)" -lt "$1" ]; }
 }
 
 @test "the help of a verb lists only the framings of stores" {
-	run -0 mosaik-pqueue retry -h
+	run -0 mosaik-pqueue retry --help
 	[[ $output == *'lines null json'* && $output != *cbor* ]]
 }

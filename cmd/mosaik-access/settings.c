@@ -31,8 +31,8 @@ static const struct access_row subcommands[] = {
 	{{"invite", "CA NAME", "print an invitation, and wait for the new host", .options = "allow advertise users"},
 		invite_run, 2, 2, "a CA directory and a host name"},
 	/* join refuses further operands itself, without printing them. */
-	{{"join", "[FILE|--service]", "join with the code or invitation on stdin", .options = "service"}, join_run, 0,
-		INT_MAX, "the path of a new network file"},
+	{{"join", "[FILE|--service]", "join with the code or invitation on stdin", .options = "service"}, join_run, 0, INT_MAX,
+		"the path of a new network file"},
 	{{"hosts", "CA", "list certificates, and peers that have none", .options = "json columns"}, hosts_run, 1, 1,
 		"a CA directory"},
 	{{"enforce", "CA", "refuse peers that have no certificate", .options = "undo force"}, enforce_run, 1, 1,

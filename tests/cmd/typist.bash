@@ -71,7 +71,7 @@ read_prompts() { seen=$(LC_ALL=C exec tr -dc "$mark_ready$mark_more" <"${screen[
 is_ready() { local seen; read_prompts "$1"; [ ${#seen} -gt "${entered[$1]}" ]; }
 wants_more() { local seen; read_prompts "$1"; [ ${#seen} -gt "${entered[$1]}" ] && [ "${seen: -1}" = "$mark_more" ]; }
 
-# appears TERMINAL TEXT: since something else was typed; white space counts as one blank
+# appears TERMINAL TEXT: since something else was typed; white space counts as one blank, and a progress line is erased
 appears() {
 	WANTED=$2 LC_ALL=C awk -v skip=$((since[$1] - 1)) -v marks="[\r$mark_ready$mark_more]" '
 		function squeezed(text) { gsub(/[ \t\v\f]+/, " ", text); gsub(/^ | $/, "", text); return text }
@@ -83,7 +83,7 @@ appears() {
 			pattern = "^" pattern "$"
 		}
 		skip > length($0) { skip -= length($0) + 1; next }
-		{ $0 = substr($0, skip + 1); skip = 0; gsub(marks, "") }
+		{ $0 = substr($0, skip + 1); skip = 0; gsub(marks, ""); sub(/.*\033\[K/, "") }
 		squeezed($0) ~ pattern { found = 1; exit }
 		END { exit !found }' "${screen[$1]}"
 }

@@ -125,7 +125,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$(mosaik-map keys m)" = a ]
 	printf 'host\tip\nweb1\t10.0.0.1\nweb1\t10.0.0.2\n' >table
 	run -0 at_terminal 'mosaik-map load m <table'
-	[ "$output" = $'mosaik-map: note: rows: 3, format: ls, first key: \'host\', repeated keys: 1\r' ]
+	[ "${output##*$'\033[K'}" = $'mosaik-map: note: rows: 3, format: ls, first key: \'host\', repeated keys: 1\r' ]
 	run -0 at_terminal 'mosaik-map dump m | mosaik-map load m'
 	[[ $output == *"rows: 3, format: dump, first key: 'a', repeated keys: 0"* ]]
 	run -0 at_terminal "seq 7 8 | mosaik-vec load v -w $(scaled 60)"

@@ -351,6 +351,13 @@ static void review_relays(struct runtime *runtime, msec now)
 		runtime_update_addresses(runtime);
 }
 
+static void on_rules_changed(struct runtime *runtime, msec now)
+{
+	node_rules_changed(runtime->node, now);
+	if (runtime->nesting.inner)
+		node_rules_changed(runtime->nesting.inner->node, now);
+}
+
 /* Clients also follow their ticket files and key lists. */
 static void refresh_tickets(struct runtime *runtime, msec now)
 {
@@ -359,20 +366,20 @@ static void refresh_tickets(struct runtime *runtime, msec now)
 	runtime->tickets_due = now + HOUSEKEEPING;
 	if (runtime->options.bearer)
 		bearer_refresh(runtime->options.bearer, runtime->node, now, &runtime->log);
-	if (issuer_keys_refresh(runtime->node, now, &runtime->log))
-		node_rules_changed(runtime->node, now);
+	if (!runtime->nesting.is_inner && issuer_keys_refresh(runtime->node, now, &runtime->log))
+		on_rules_changed(runtime, now);
 }
 
 static void run_validators(struct runtime *runtime, msec now)
 {
 	struct validators_turn turn = {.loop = &runtime->loop, .node = runtime->node, .now = now, .log = &runtime->log};
 
-	if (!validators_any())
+	if (!validators_any() || runtime->nesting.is_inner)
 		return;
 	turn.network = node_public_network(&runtime->options.network);
 	turn.wall = runtime_wall(runtime);
 	if (validators_run(&turn))
-		node_rules_changed(runtime->node, now);
+		on_rules_changed(runtime, now);
 }
 
 static void keep_house(struct runtime *runtime, msec now)
@@ -403,10 +410,10 @@ static void on_idle(uv_idle_t *idle)
 	(void)idle;
 }
 
-static void arm(struct runtime *runtime, msec now)
+static void arm(struct runtime *runtime, msec now, msec inner_due)
 {
 	const struct program *program = runtime->options.program;
-	msec due = runtime->node_due;
+	msec due = msec_min(runtime->node_due, inner_due);
 
 	if (has_housekeeping(runtime))
 		due = msec_min(due, runtime->housekeeping_due);
@@ -414,7 +421,9 @@ static void arm(struct runtime *runtime, msec now)
 		due = msec_min(due, runtime->tickets_due);
 	if (runtime->access.held.count > 0)
 		due = msec_min(due, runtime->access.wait.until);
-	due = msec_min(due, msec_min(validators_deadline(now), intake_deadline(&runtime->memory.intake)));
+	if (!runtime->nesting.is_inner)
+		due = msec_min(due, validators_deadline(now));
+	due = msec_min(due, intake_deadline(&runtime->memory.intake));
 	due = msec_min(due, msec_min(runtime_ask_deadline(runtime), runtime_policies_deadline(runtime)));
 	if (runtime->leaving)
 		due = msec_min(due, runtime->leave_by);
@@ -490,15 +499,15 @@ static bool take_round(struct runtime *runtime, msec now)
 	return runtime->events != events || runtime->node_due <= now || (any && node_has_fact(runtime->node));
 }
 
-static void on_turn(uv_prepare_t *prepare)
+void runtime_take_turn(struct runtime *runtime)
 {
-	struct runtime *runtime = prepare->data;
 	msec now = runtime_now(runtime);
 	bool moved = true;
 
 	wake(runtime);
 	if (!runtime->is_in_wait)
 		runtime->again = false;
+	runtime_nest_run_due(runtime, now);
 	node_set_wall(runtime->node, now, runtime_wall(runtime));
 	review_relays(runtime, now);
 	refresh_tickets(runtime, now);
@@ -513,8 +522,14 @@ static void on_turn(uv_prepare_t *prepare)
 	runtime->again = allocator_trim_step(&runtime->trim, &runtime->load) || runtime->again || moved;
 	if (runtime->leaving)
 		leave_step(runtime, now);
-	arm(runtime, now);
-	rest(runtime);
+	arm(runtime, now, runtime_nest_flush(runtime, now));
+	if (!runtime->nesting.is_inner)
+		rest(runtime);
+}
+
+static void on_turn(uv_prepare_t *prepare)
+{
+	runtime_take_turn(prepare->data);
 }
 
 /* ---- signals ---- */
@@ -712,6 +727,7 @@ void runtime_close(struct runtime *runtime)
 
 	if (!runtime)
 		return;
+	runtime_nest_end(runtime);
 	local_withdraw(runtime->local);
 	unix_links_close(runtime->unix_links);
 	runtime->unix_links = NULL;
@@ -728,7 +744,8 @@ void runtime_close(struct runtime *runtime)
 	netmon_close(runtime->netmon);
 	mdns_close(runtime->mdns);
 	dht_loop_close(runtime->dht);
-	validators_stop();
+	if (!runtime->nesting.is_inner)
+		validators_stop();
 	orphans_close(runtime->orphans);
 	uv_close((uv_handle_t *)&runtime->prepare, NULL);
 	uv_close((uv_handle_t *)&runtime->idle, NULL);
@@ -774,6 +791,7 @@ void runtime_leave(struct runtime *runtime, msec within)
 	if (runtime->leaving)
 		return;
 	runtime->leaving = true;
+	runtime_nest_end(runtime);
 	/* A guest has its answers, or gave up waiting for them: nothing that it sent needs to arrive any more. */
 	runtime->leave_by = runtime->options.guest ? now : now + within;
 	local_withdraw(runtime->local);

@@ -92,6 +92,11 @@ void runtime_run(struct runtime *runtime);
  * does not sleep if runtime_again() was called since it last returned.
  */
 void runtime_wait(struct runtime *runtime);
+/*
+ * Lets the loop of `outer` run `inner` too, until one of them leaves or closes. `inner` is a guest, and may be in another
+ * network. The state of the process belongs to `outer`: signals, orphans, validators and key lists.
+ */
+void runtime_nest(struct runtime *outer, struct runtime *inner);
 /* Closes everything; asserts that libuv has nothing left. Not to be called inside a turn. NULL is fine. */
 void runtime_close(struct runtime *runtime);
 

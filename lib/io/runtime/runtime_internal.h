@@ -5,6 +5,7 @@
  *     runtime_locate.c   peer discovery and our own addresses
  *     runtime_access.c   access policies and refusals
  *     runtime_hold.c     links that wait for the policy at the start
+ *     runtime_nest.c     a second runtime inside the loop of the first
  *     runtime_memory.c   the memory account and its audit
  *     runtime_heap.c     trims near the memory limit, and the gaps that they leave
  */
@@ -65,6 +66,13 @@ struct runtime_memory {
 	struct client_intake intake;
 };
 
+struct runtime_nesting {
+	struct runtime *inner, *outer; /* at most one is not NULL */
+	bool is_inner; /* stays set when the two are separated */
+	uv_poll_t *watcher; /* in the outer runtime: of the inner loop's descriptor */
+	msec due; /* in the outer runtime: when the inner loop must run even if that is not readable */
+};
+
 struct runtime {
 	struct runtime_options options;
 	struct log log;
@@ -94,6 +102,7 @@ struct runtime {
 	struct relays relays;
 	struct runtime_access access;
 	struct runtime_memory memory;
+	struct runtime_nesting nesting;
 	struct address other_host; /* the first one that we met; port 0: none. See runtime_has_met_other_host */
 	bool has_met_relay;        /* since the last relays_review */
 	struct netmon *netmon;                          /* NULL: address changes are not monitored */
@@ -141,6 +150,13 @@ void runtime_resolve_if_silent(struct runtime *runtime);
 bool runtime_is_listed(const struct runtime *runtime, const struct address *at); /* as a member's address */
 msec runtime_ask_deadline(const struct runtime *runtime); /* clients: next query round, or end of discovery */
 void runtime_ask_more(struct runtime *runtime, msec now);
+
+void runtime_take_turn(struct runtime *runtime); /* in runtime.c; as before each poll of its loop */
+
+/* runtime_nest.c. Without an inner runtime, these do nothing. */
+void runtime_nest_run_due(struct runtime *outer, msec now); /* at the start of a turn */
+msec runtime_nest_flush(struct runtime *outer, msec now); /* at its end; returns when the next one is due */
+void runtime_nest_end(struct runtime *either);
 
 /* runtime_memory.c */
 void runtime_memory_open(struct runtime *runtime);

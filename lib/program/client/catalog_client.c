@@ -222,7 +222,7 @@ void catalog_client_drop_events(struct catalog_client *client)
 		}
 }
 
-bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec until)
+void catalog_client_prepare_wait(struct catalog_client *client, bool wakes_on_fact, msec until)
 {
 	struct session *session = &client->session;
 
@@ -233,6 +233,13 @@ bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec
 	client->due = msec_min(until, session_deadline(session));
 	if (client->over == 0)
 		client->due = msec_min(client->due, catalog_fetch_deadline(&client->fetch));
+}
+
+bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec until)
+{
+	struct session *session = &client->session;
+
+	catalog_client_prepare_wait(client, wakes_on_fact, until);
 	if (client->over == 0 || client->supervises)
 		runtime_wait(session->runtime);
 	if (!session_is_late(session, runtime_now(client->runtime)))

@@ -107,6 +107,8 @@ void catalog_client_drop_events(struct catalog_client *client); /* all that are 
 /* Blocks until there may be an event, or until `until`. With `wakes_on_fact`, an unread fact also ends the wait. Returns false
  * if the client is cancelled. */
 bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec until);
+/* The part of catalog_client_wait before it blocks, for a caller that waits in an outer runtime (runtime_nest). */
+void catalog_client_prepare_wait(struct catalog_client *client, bool wakes_on_fact, msec until);
 /* Cancels the client with this exit status. Only the first call has an effect. */
 void catalog_client_cancel(struct catalog_client *client, int status);
 msec catalog_client_now(const struct catalog_client *client);

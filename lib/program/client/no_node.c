@@ -12,7 +12,9 @@ const char *no_node_remedies(const struct common *common, char out[NO_NODE_REMED
 	char network[OPTIONS_NETWORK_SIZE];
 
 	options_network_words(common, network);
-	if (common->host_config)
+	if (common->second_option)
+		snprintf(out, NO_NODE_REMEDIES_SIZE, "start its daemon, or renew the addresses of %s", common->second_option);
+	else if (common->host_config)
 		snprintf(out, NO_NODE_REMEDIES_SIZE, NAME_PEER ", or start this host's %s",
 			common->host_config->is_users ? "daemon with 'mosaik bootstrap --detach'" : "service");
 	else

@@ -106,20 +106,45 @@ bool remote_take(struct remote *remote, struct client_fact *fact)
 	return true;
 }
 
-bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
+/* Returns when the client is due again. */
+static msec tick(struct remote *remote)
 {
-	report_breaks(remote);
-	if (wakes_on_fact && !remote_is_cancelled(remote)) {
-		group_client_tick(&remote->client, remote_now(remote));
-		remote_warn_of_wait(remote);
-		run_action(remote);
-		until = msec_min(until, group_client_deadline(&remote->client));
-	}
-	if (catalog_client_wait(&remote->catalog, wakes_on_fact, until))
-		return true;
+	group_client_tick(&remote->client, remote_now(remote));
+	remote_warn_of_wait(remote);
+	run_action(remote);
+	return group_client_deadline(&remote->client);
+}
+
+static void report_cancelled(struct remote *remote)
+{
 	if (!remote->has_reported)
 		remote->catalog.over = remote_report_cancelled(remote);
 	remote->has_reported = true;
+}
+
+bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
+{
+	report_breaks(remote);
+	if (wakes_on_fact && !remote_is_cancelled(remote))
+		until = msec_min(until, tick(remote));
+	if (catalog_client_wait(&remote->catalog, wakes_on_fact, until))
+		return true;
+	report_cancelled(remote);
+	return false;
+}
+
+void remote_nest(struct remote *outer, struct remote *inner)
+{
+	remote_deadline(inner, MSEC_NEVER);
+	runtime_nest(outer->catalog.runtime, inner->catalog.runtime);
+}
+
+bool remote_wait_both(struct remote *outer, struct remote *inner, msec until)
+{
+	catalog_client_prepare_wait(&inner->catalog, true, remote_is_cancelled(inner) ? MSEC_NEVER : tick(inner));
+	if (!remote_is_cancelled(inner))
+		return remote_wait(outer, true, until);
+	report_cancelled(inner);
 	return false;
 }
 

@@ -146,6 +146,10 @@ bool remote_next(struct remote *remote, msec until, struct client_fact *fact);
 /* Blocks until there may be an event, here or on a descriptor of the runtime's loop, or until `until`. With `wakes_on_fact`, an
  * unread fact also ends the wait. Returns false if the client is cancelled. */
 bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
+/* From now on, the loop of `outer` also runs `inner`, which gets no signals and has no deadline. See runtime_nest. */
+void remote_nest(struct remote *outer, struct remote *inner);
+/* After that: like remote_wait with `wakes_on_fact`, for events of both. Returns false if either is cancelled. */
+bool remote_wait_both(struct remote *outer, struct remote *inner, msec until);
 /* Writes to stdout, and keeps the link and its snapshot alive while the reader is slow. The default timeout does not expire
  * meanwhile. Returns the exit status. */
 int remote_print(struct remote *remote, struct bytes data);

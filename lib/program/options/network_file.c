@@ -230,12 +230,11 @@ static bool has_command(const char *list)
 	return false;
 }
 
-static bool has_host_file(const char *path)
+static bool has_host_file(const char *path, const char *chosen)
 {
-	const char *variable = getenv("MOSAIK_HOST_FILE");
 	char name[PATH_MAX];
 
-	return (variable && *variable) ||
+	return (chosen && *chosen) ||
 		(snprintf(name, sizeof name, "%s.host", path) < (int)sizeof name && access(name, F_OK) == 0);
 }
 
@@ -274,7 +273,7 @@ static bool has_header(const char *name)
 	return has;
 }
 
-void network_file_peers(const char *path, struct buffer *out)
+void network_file_peers(const char *path, const char *host_file, struct buffer *out)
 {
 	char name[PATH_MAX];
 	struct buffer text = {0};
@@ -282,7 +281,7 @@ void network_file_peers(const char *path, struct buffer *out)
 
 	/* Without a host file or our header, a file of this name belongs to the user's own scripts. */
 	if (snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name ||
-		(!has_host_file(path) && !has_header(name)))
+		(!has_host_file(path, host_file) && !has_header(name)))
 		return;
 	read_peers(name, &text);
 	const char *problem = decode_peers(&text);

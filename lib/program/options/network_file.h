@@ -42,7 +42,8 @@ void network_variables_check(const struct network_variables *variables, const st
  * Appends the peers that `mosaik access join` stored beside a network file, as a NUL-terminated list in the form of MOSAIK_PEERS.
  * The file applies only with a host file or with its header. Ends the process with 78 if the peers file is unreadable,
  * can be changed by other users, or contains an exec: command.
+ * host_file: that the user has chosen for this network; NULL or empty: none.
  */
-void network_file_peers(const char *path, struct buffer *out);
+void network_file_peers(const char *path, const char *host_file, struct buffer *out);
 
 #endif

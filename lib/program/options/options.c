@@ -39,7 +39,6 @@
 #define SHARED_PREFIX "MOSAIK_"
 #define VARIABLE_MAX 64
 #define MEMORY_LEAST ((size_t)4 << 20)        /* bytes that every node needs after its start */
-#define ADDRESS_MAX 256   /* of the text of --bind */
 #define MOST_VERBOSE (LOG_TRACE - LOG_WARN)   /* further -v add nothing */
 #define LONG_NAME OPTIONS_SHORT_SIZE   /* bytes: people do not type such names, so they are secrets */
 #define SHOWN 10                       /* bytes, as of a peer's id */
@@ -261,7 +260,7 @@ void options_network_words(const struct common *common, char out[OPTIONS_NETWORK
 	bool is_file = text == common->network_file;
 	bool is_whole = is_plain_word(text) && strlen(text) < OPTIONS_NETWORK_SIZE - sizeof "--network-file ";
 
-	if (common->host_config && text == common->host_config->path)
+	if ((common->host_config && text == common->host_config->path) || (common->second_option && !is_file))
 		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file FILE");
 	else if (is_file)
 		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file %s", is_whole ? text : "FILE");
@@ -489,17 +488,21 @@ static int parse_line(struct parse *parse, int argc, char **argv)
 
 /* ---- the environment ---- */
 
+bool options_any_port(const char *bind, char out[OPTIONS_ADDRESS_SIZE])
+{
+	const char *colon = strrchr(bind, ':');
+
+	return snprintf(out, OPTIONS_ADDRESS_SIZE, "%.*s0", colon ? (int)(colon + 1 - bind) : 0, bind) < OPTIONS_ADDRESS_SIZE;
+}
+
 /* A command that we run may use our programs: what only one process can have is not handed on to it. */
 static void keep_from_commands(const struct option_row *row, const char *name, const char *value)
 {
-	const char *colon = strrchr(value, ':');
-	char any_port[ADDRESS_MAX];
+	char any_port[OPTIONS_ADDRESS_SIZE];
 
 	if (strcmp(row->name, "ready-fd") == 0)
 		unsetenv(name);
-	if (strcmp(row->name, "bind") != 0)
-		return;
-	if (snprintf(any_port, sizeof any_port, "%.*s0", colon ? (int)(colon + 1 - value) : 0, value) < ADDRESS_MAX)
+	if (strcmp(row->name, "bind") == 0 && options_any_port(value, any_port))
 		setenv(name, any_port, 1);
 }
 
@@ -741,7 +744,7 @@ static void take_invited_peers(const struct parse *parse, const struct common *c
 	for (size_t i = parse->rows.own; i < parse->rows.count; i++) {
 		if (parse->rows.row[i]->kind != OPTION_PEERS || parse->given[i] != BY_NOBODY)
 			continue;
-		network_file_peers(common->network_file, &list);
+		network_file_peers(common->network_file, getenv("MOSAIK_HOST_FILE"), &list);
 		if (list.size > 0)
 			options_assign_variable(parse->rows.row[i], parse->settings, "the peers file", (const char *)list.data);
 		buffer_fini(&list);

@@ -94,6 +94,7 @@ struct common {
 	bool ignores_host_file;      /* set by a program: the session reads no host file, stores no policy, and uses `access` */
 	struct access *access;       /* borrowed by the session; NULL: it presents no certificate */
 	struct transfer *transfer;   /* NULL unless the network exists for one pipe; see session/transfer.h */
+	const char *second_option;   /* that names this network, if it is not the process's own; see session/second_network.h */
 	struct texts peers;          /* -p */
 	struct texts tags;           /* -t */
 	const char *identity_path;   /* -i */
@@ -237,6 +238,12 @@ void options_shorten(const char *name, char out[OPTIONS_SHORT_SIZE]);
 void options_network_words(const struct common *common, char out[OPTIONS_NETWORK_SIZE]);
 /* Writes the hash that names a network in messages and in mosaik-status. */
 void options_network_hash(const struct id *network, char out[ID_SHORT_SIZE]);
+/* Writes a bind address with the same host and port 0. Returns false if it is too long. */
+#define OPTIONS_ADDRESS_SIZE 256
+bool options_any_port(const char *bind, char out[OPTIONS_ADDRESS_SIZE]);
+/* Appends the peers of a list in the form of MOSAIK_PEERS. */
+void options_split_peers(const char *list, struct texts *peers);
+void options_free_texts(struct texts *texts);
 /* Overwrites the value of an option where it stands, since others can read our command line. It cannot be used any more. */
 void options_hide(const char *secret);
 /* Returns a peer's id, given alone or at the front of a token PEERID@HOST:PORT. Exits with 64 for anything else. */

@@ -160,6 +160,19 @@ static void texts_split(struct texts *texts, const char *list, bool of_peers)
 	}
 }
 
+void options_split_peers(const char *list, struct texts *peers)
+{
+	texts_split(peers, list, true);
+}
+
+void options_free_texts(struct texts *texts)
+{
+	for (size_t n = 0; n < texts->count; n++)
+		memory_free(texts->text[n]);
+	memory_free(texts->text);
+	*texts = (struct texts){0};
+}
+
 static enum error read_positive(const char *text, uint64_t *out)
 {
 	uint64_t number;
@@ -351,15 +364,7 @@ void options_free(const struct command *command, void *settings)
 
 	options_drop_network(common);
 	options_rows(command, &rows);
-	for (size_t i = 0; i < rows.count; i++) {
-		struct texts *texts;
-
-		if (rows.row[i]->kind != OPTION_TEXTS && rows.row[i]->kind != OPTION_PEERS)
-			continue;
-		texts = field(rows.row[i], settings);
-		for (size_t n = 0; n < texts->count; n++)
-			memory_free(texts->text[n]);
-		memory_free(texts->text);
-		*texts = (struct texts){0};
-	}
+	for (size_t i = 0; i < rows.count; i++)
+		if (rows.row[i]->kind == OPTION_TEXTS || rows.row[i]->kind == OPTION_PEERS)
+			options_free_texts(field(rows.row[i], settings));
 }

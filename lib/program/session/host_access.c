@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/check.h"
 #include "core/base/encoding.h"
 #include "core/base/memory.h"
 #include "program/options/exit.h"
@@ -90,7 +91,7 @@ static bool belongs_to_service(const struct common *common, const char *path)
 /* Returns whether there is a host file to read. Otherwise `out` is where one was expected, or empty. */
 static bool find_host_file(const struct common *common, char out[PATH_SIZE])
 {
-	const char *variable = getenv(VARIABLE);
+	const char *variable = common->second_option ? NULL : getenv(VARIABLE);
 
 	out[0] = '\0';
 	if (common->host_file || (variable && *variable)) {
@@ -233,7 +234,7 @@ static struct policy_store *open_policies(const struct common *common, const cha
 }
 
 /* Without its host file, a process would admit every peer, including revoked ones. */
-static void refuse_if_enforcing(const struct policy_store *store, const char *expected)
+static void refuse_if_enforcing(const struct common *common, const struct policy_store *store, const char *expected)
 {
 	const char *path[POLICY_STORE_PLACES_MAX] = {NULL};
 	struct policy_file file;
@@ -242,6 +243,11 @@ static void refuse_if_enforcing(const struct policy_store *store, const char *ex
 	for (size_t i = 0; policy_store_file(store, i, &file); i++)
 		if (file.is_enforcing)
 			path[count++] = file.path;
+	if (count > 0 && common->second_option)
+		fail(EXIT_CONFIG, "host-file", NULL,
+			"network '%s' requires a host file: use the files of 'mosaik access join FILE'. "
+			"If it no longer enforces certificates, delete '%s'",
+			common->network_text, path[0]);
 	if (count > 0)
 		fail(EXIT_CONFIG, "host-file", NULL,
 			"this network requires a host file: %s%s%sset " VARIABLE
@@ -287,7 +293,7 @@ static void open_source(struct host_source *source, const struct common *common,
 	*out = (struct host_access){
 		.policies = open_policies(common, data, source->file.part_count > 0 ? &source->file : NULL)};
 	if (source->file.part_count == 0) {
-		refuse_if_enforcing(out->policies, source->path);
+		refuse_if_enforcing(common, out->policies, source->path);
 		host_access_close(out);
 		return;
 	}
@@ -316,8 +322,21 @@ static void load_own(const struct common *common)
 		(void)atexit(forget_own);
 }
 
+static void open_uncached(const struct common *common, const char *data, struct host_access *out)
+{
+	struct host_source source = {0};
+
+	load_source(common, &source);
+	open_source(&source, common, data, out);
+	host_file_fini(&source.file);
+}
+
 void host_access_open(const struct common *common, const char *data, struct host_access *out)
 {
+	if (common->second_option) {
+		open_uncached(common, data, out);
+		return;
+	}
 	load_own(common);
 	if (peeked.access && !data)
 		*out = peeked;
@@ -336,6 +355,7 @@ void host_access_close(struct host_access *host)
 
 const struct access *host_access_peek(const struct common *common)
 {
+	ASSERT(!common->second_option);
 	if (common->ignores_host_file)
 		return common->access;
 	load_own(common);
@@ -346,13 +366,10 @@ const struct access *host_access_peek(const struct common *common)
 
 void host_access_check(const struct common *common, const char *data)
 {
-	struct host_source source = {0};
 	struct host_access host;
 
-	load_source(common, &source);
-	open_source(&source, common, data, &host);
+	open_uncached(common, data, &host);
 	host_access_close(&host);
-	host_file_fini(&source.file);
 }
 
 static void warn_of_second_name(const struct common *common, const char *path, const struct host_file *shared)

@@ -3,7 +3,7 @@
  *
  * The host file is common.host_file, else $MOSAIK_HOST_FILE, else the network file's path plus ".host". The fallback is the
  * users' host file of host_config.h. A process may have none only while no enforcing policy is stored. It reads the file once,
- * even if it opens several sessions.
+ * even if it opens several sessions. A second network (second_network.h) has only the file beside its network file.
  */
 #ifndef CMD_HOST_ACCESS_H
 #define CMD_HOST_ACCESS_H

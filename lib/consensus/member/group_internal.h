@@ -183,6 +183,7 @@ struct pending_query {
 	uint64_t read;                   /* raft's ticket; 0: not asked yet */
 	msec ask_at;                     /* not before */
 	uint64_t index;                  /* must be applied before the answer; valid when passed */
+	size_t answer_size;              /* bytes of the owner's answer that group_offer_answer has discarded; 0: none */
 	bool passed;
 	bool takes_snapshot;
 };
@@ -238,6 +239,7 @@ struct fold {
 struct asked {
 	bool is_query;
 	msec deadline;                   /* of a query; the result of a command has none */
+	struct blob *query;              /* owned; NULL for a command */
 	uint64_t position;
 	struct id lineage;
 };

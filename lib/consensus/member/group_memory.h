@@ -85,5 +85,10 @@ struct group_pacing {
 void group_pacing_set(struct group *group, const struct group_pacing *pacing, void *owner);
 /* There is room again. The group takes a turn when its owner next reads effects or facts. */
 void group_pacing_resume(struct group *group);
+/*
+ * Like group_answer with OK, for a GROUP_QUESTION that has no effect. If the answer cannot be sent yet, it is discarded, and the
+ * question is repeated once room is reserved for an answer of that size.
+ */
+void group_offer_answer(struct group *group, msec now, uint64_t ticket, struct bytes answer);
 
 #endif

@@ -24,6 +24,13 @@ void group_ask(struct group *group, uint64_t ticket, const struct asked *asked)
 	group->questions_due = msec_min(group->questions_due, kept->deadline);
 }
 
+static void free_asked(struct group *group, struct asked *asked)
+{
+	group->questions -= asked->is_query;
+	blob_drop(asked->query);
+	memory_free(asked);
+}
+
 void group_answer(struct group *group, msec now, uint64_t ticket, enum error outcome, struct bytes answer)
 {
 	struct asked *asked = number_table_remove(&group->asked, ticket);
@@ -38,8 +45,7 @@ void group_answer(struct group *group, msec now, uint64_t ticket, enum error out
 	fact->position = asked->position;
 	fact->lineage = asked->lineage;
 	fact->bytes = answer.size > 0 ? blob_copy(answer) : NULL;
-	group->questions -= asked->is_query;
-	memory_free(asked);
+	free_asked(group, asked);
 }
 
 void group_pacing_set(struct group *group, const struct group_pacing *pacing, void *owner)
@@ -58,7 +64,9 @@ void group_queries_fini(struct group *group)
 	for (size_t i = 0; i < group->query_count; i++)
 		blob_drop(group->query[i].bytes);
 	memory_free(group->query);
-	number_table_free_all(&group->asked);
+	for (size_t i = 0; i < group->asked.count; i++)
+		free_asked(group, group->asked.slot[i].value);
+	number_table_fini(&group->asked);
 }
 
 static struct pending_query *add(struct group *group, const struct pending_query *query)
@@ -67,6 +75,34 @@ static struct pending_query *add(struct group *group, const struct pending_query
 	group->query[group->query_count] = *query;
 	group->dirty = true;
 	return &group->query[group->query_count++];
+}
+
+static bool can_send(const struct group *group, uint64_t ticket, size_t size)
+{
+	enum error error = group->pacing->admit(group->pacing_owner, ticket);
+
+	return error == OK ? group->pacing->charge(group->pacing_owner, ticket, size) : error != ERROR_FULL;
+}
+
+void group_offer_answer(struct group *group, msec now, uint64_t ticket, struct bytes answer)
+{
+	struct asked *asked = number_table_get(&group->asked, ticket);
+
+	if (asked == NULL || group->pacing == NULL || can_send(group, ticket, answer.size)) {
+		group_answer(group, now, ticket, OK, answer);
+		return;
+	}
+	struct pending_query again = {.ticket = ticket, .level = QUERY_STRONG, .position = asked->position,
+		.deadline = asked->deadline, .bytes = blob_keep(asked->query), .answer_size = answer.size, .passed = true};
+	struct pending_query *last = add(group, &again), *place = group->query;
+
+	/* The pacing admits the queries of a client in the order of their tickets. */
+	while (place->ticket < ticket)
+		place++;
+	memmove(place + 1, place, (size_t)(last - place) * sizeof *place);
+	*place = again;
+	group->now = now;
+	free_asked(group, number_table_remove(&group->asked, ticket));
 }
 
 static void fail(struct group *group, uint64_t ticket, enum error reason)
@@ -171,8 +207,10 @@ static bool answer(struct group *group, struct pending_query *query)
 	}
 	if (query->bytes != NULL &&
 		(group->options.external || (group->annex.ops != NULL && group->annex.ops->answers(blob_bytes(query->bytes))))) {
+		if (query->answer_size > 0 && !group->pacing->charge(group->pacing_owner, query->ticket, query->answer_size))
+			return false;
 		group_ask(group, query->ticket, &(struct asked){.is_query = true, .deadline = query->deadline,
-			.position = group->replica.position});
+			.query = blob_keep(query->bytes), .position = group->replica.position});
 		fact = group_tell(group, GROUP_QUESTION);
 		fact->ticket = query->ticket;
 		fact->deadline = query->deadline;
@@ -290,8 +328,7 @@ static void expire_questions(struct group *group)
 			group->questions_due = msec_min(group->questions_due, asked->deadline);
 		if (!asked->is_query || asked->deadline > group->now)
 			continue;
-		memory_free(number_table_remove(&group->asked, ticket));
-		group->questions--;
+		free_asked(group, number_table_remove(&group->asked, ticket));
 		fail(group, ticket, ERROR_TIMEOUT);
 	}
 }

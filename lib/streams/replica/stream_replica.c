@@ -476,7 +476,10 @@ static void finish_query(struct stream_replica *replica, const struct record_fet
 	static const enum error reason[] =
 		{[FETCH_MISSING] = ERROR_STREAM_NOT_FOUND, [FETCH_DELETED] = ERROR_STALE, [FETCH_UNDECIDED] = ERROR_BUSY};
 
-	group_answer(replica->options.group, replica->now, fetch->ticket, reason[fetch->outcome], buffer_bytes(&fetch->page));
+	if (reason[fetch->outcome] == OK)
+		group_offer_answer(replica->options.group, replica->now, fetch->ticket, buffer_bytes(&fetch->page));
+	else
+		group_answer(replica->options.group, replica->now, fetch->ticket, reason[fetch->outcome], bytes_of(NULL, 0));
 }
 
 static void finish_plain_query(struct stream_replica *replica, const struct record_fetch *fetch)

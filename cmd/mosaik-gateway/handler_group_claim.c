@@ -3,7 +3,7 @@
  * The leader gives records only to a new claim, which shows that this gateway is alive. It tells a waiting one to repeat.
  *
  * An answer with records follows a commit, and needs no proof of leadership. A deposed leader could give any other answer,
- * so the last one is confirmed by a linearizable claim.
+ * so the last one is confirmed by a linearizable claim, unless it only tells the caller to try again later.
  */
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/leader_call.h"
@@ -128,7 +128,8 @@ static void refuse(struct task *task, const struct stream_lease_answer *answer)
 	else if (verdict == STREAM_LEASE_PAST_END)
 		api_fail(&task->error, 400, "offset", "'from' is beyond the end of the stream; 'info' shows it");
 	else if (verdict == STREAM_LEASE_NO_ROOM)
-		api_fail(&task->error, 503, "full", "the stream has no room for another group or another waiting claim");
+		api_fail(&task->error, 503, "full",
+			"the stream has reached its limit of groups or of waiting claims, or lacks the memory for more leases");
 	else
 		task_explain(task, ERROR_MALFORMED);
 	task_finish(task);
@@ -166,7 +167,7 @@ static void on_answer(struct task *task, const struct client_fact *fact)
 		deliver(task, state, &answer);
 	else if (claim->replaced != 0 || may_wait)
 		state->phase = CLAIM_ASKS;
-	else if (state->phase == CLAIM_ASKS)
+	else if (state->phase == CLAIM_ASKS && answer.verdict != STREAM_LEASE_NO_ROOM)
 		state->phase = CLAIM_CONFIRMS;
 	else
 		refuse(task, &answer);

@@ -26,6 +26,7 @@
 #define STREAM_LEASE_TTL_MIN 1000 /* msec */
 #define STREAM_LEASE_TTL_MAX 3600000
 #define STREAM_CLAIM_WAIT_MAX 3000 /* msec; a longer wait is a series of claims */
+#define STREAM_CLAIMS_MAX 4096 /* that wait in all groups of a stream */
 #define STREAM_CLAIM_BYTES_MAX (COLLECTION_ANSWER_MAX - 128u) /* of the items; any one record fits */
 #define STREAM_LEASE_SIZE ID_SIZE /* bytes: the four numbers, big-endian */
 
@@ -91,7 +92,7 @@ enum stream_lease_verdict {
 	STREAM_LEASE_MALFORMED, /* also: the leases belong to several groups */
 	STREAM_LEASE_NO_GROUP, /* CLAIM: the stream lets no claim create one. Otherwise: every lease is lost */
 	STREAM_LEASE_CONFLICT, /* CLAIM: the group has another filter or order */
-	STREAM_LEASE_NO_ROOM, /* for another group, or for another request that waits */
+	STREAM_LEASE_NO_ROOM, /* for another group, for another request that waits, or in memory for another lease */
 	STREAM_LEASE_REPEATED, /* CLAIM: it was woken, lost its answer or came too early. Claim again, with `replaced` set */
 	STREAM_LEASE_MISSED, /* CLAIM: a new group would start at records that may have been deleted */
 	STREAM_LEASE_PAST_END /* CLAIM: it would start after the end */

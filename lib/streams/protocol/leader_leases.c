@@ -354,6 +354,27 @@ void crew_serve_claims(struct crew *crew, msec now)
 		wake_claims(crew, now);
 }
 
+/* Whether the group has records that it would assign if it had more memory. */
+static bool lacks_memory(const struct crew *crew)
+{
+	const struct account *account = crew->account;
+
+	if (crew_has_spare_memory(crew) || account->is_on_hold || crew_is_paused(crew))
+		return false;
+	if (crew->callers.leases.count >= CREW_RECORDS_MIN && crew_idle_reason(crew) == IDLE_WITHHELD)
+		return true;
+	return account->cursor < crew->producer->next && account->open_count - crew->held >= CREW_RECORDS_MIN;
+}
+
+/* A claim with the longest wait is part of a series. */
+static struct stream_lease_answer answer_without_records(const struct crew *crew, const struct lease_call *claim)
+{
+	if (!lacks_memory(crew))
+		return (struct stream_lease_answer){.verdict = STREAM_LEASE_ANSWERED, .run = crew_idle_reason(crew)};
+	return (struct stream_lease_answer){
+		.verdict = claim->wait < STREAM_CLAIM_WAIT_MAX ? STREAM_LEASE_NO_ROOM : STREAM_LEASE_REPEATED};
+}
+
 /* A claim does not report an empty group while records may only be delayed. Returns when the next one ends. */
 static msec end_waits(struct crew *crew, msec now)
 {
@@ -372,8 +393,8 @@ static msec end_waits(struct crew *crew, msec now)
 			due = msec_min(due, until);
 			continue;
 		}
-		claim->answer.verdict = is_delayed ? STREAM_LEASE_REPEATED : STREAM_LEASE_ANSWERED;
-		claim->answer.run = is_delayed ? 0 : crew_idle_reason(crew);
+		claim->answer = is_delayed ? (struct stream_lease_answer){.verdict = STREAM_LEASE_REPEATED}
+					   : answer_without_records(crew, claim);
 		end_wait(crew, claim);
 	}
 	return due;
@@ -533,6 +554,18 @@ static void take_results(struct crew *crew, msec now, struct lease_call *call, c
 		buffer_append(&call->renewed, request->leases);
 }
 
+/* Claims that wait leave room for the requests that end leases. */
+static bool has_room(const struct crew *crew, enum stream_lease_kind kind)
+{
+	size_t waiting = 0;
+
+	if (kind != STREAM_LEASE_CLAIM)
+		return crew->callers.calls < CALLS_MAX;
+	LIST_EACH_OF (const struct crew, any, place, &crew->producer->crews)
+		waiting += any->callers.waiting_count;
+	return crew->callers.calls < CALLS_MAX / 2 && waiting < STREAM_CLAIMS_MAX;
+}
+
 enum stream_lease_verdict leader_request_lease(struct producer *producer, msec now, uint64_t id,
 	const struct stream_lease_request *request)
 {
@@ -550,8 +583,7 @@ enum stream_lease_verdict leader_request_lease(struct producer *producer, msec n
 		crew = crew_find(producer, &request->claim.group);
 	if (verdict != STREAM_LEASE_ANSWERED || crew == NULL)
 		return verdict != STREAM_LEASE_ANSWERED ? verdict : STREAM_LEASE_NO_GROUP;
-	/* Claims that wait leave room for the requests that end leases. */
-	if (crew->callers.calls >= (request->kind == STREAM_LEASE_CLAIM ? CALLS_MAX / 2 : CALLS_MAX))
+	if (!has_room(crew, request->kind))
 		return STREAM_LEASE_NO_ROOM;
 	activate(crew, now);
 	window_update(producer);

@@ -6,9 +6,10 @@
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
 #include "core/base/memory.h"
+#include "streams/ledger/stream_lease.h"
 #include "streams/replica/stream_replica_internal.h"
 
-#define REQUESTS_MAX 4096 /* that wait for a reply */
+static_assert(STREAM_REQUESTS_MAX >= 2 * STREAM_CLAIMS_MAX, "the leader must refuse a claim before a replica does");
 
 struct open_request {
 	struct list link; /* in replica.requests, the oldest first */
@@ -65,7 +66,7 @@ static void open_request(struct stream_replica *replica, const struct stream_req
 	memory_claim_init(&open->claim, group_memory_account(replica->options.group), CLAIM_FIXED, NULL);
 	memory_claim_set(&open->claim, sizeof *open);
 	list_append(&replica->requests, &open->link);
-	if (++replica->request_count > REQUESTS_MAX)
+	if (++replica->request_count > STREAM_REQUESTS_MAX)
 		finish(replica, open, bytes_of(NULL, 0));
 	else if (replica->served_term != 0)
 		stream_replica_emit(replica,

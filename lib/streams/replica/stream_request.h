@@ -18,6 +18,7 @@
 #include "core/base/error.h"
 
 #define STREAM_REQUEST_TIMEOUT 5000 /* msec */
+#define STREAM_REQUESTS_MAX 8192 /* that wait at one replica; a further one ends as ERROR_INDETERMINATE, and is resent */
 
 struct stream_request {
 	uint64_t id; /* random, and the same in every copy */

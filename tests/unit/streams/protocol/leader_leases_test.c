@@ -834,6 +834,42 @@ static void a_stored_lease_stays_readable(void **state)
 	buffer_fini(&leases);
 }
 
+static void the_groups_of_a_stream_share_a_limit_of_waiting_claims(void **state)
+{
+	struct stage *stage = *state;
+	struct stream_lease_request waiting = {STREAM_LEASE_CLAIM, .claim = {.count = 1, .wait = STREAM_CLAIM_WAIT_MAX}};
+
+	for (uint64_t n = 0; n <= STREAM_CLAIMS_MAX; n++) {
+		waiting.claim.group = (struct id){{(uint8_t)(1 + n % 3)}};
+		waiting.claim.holder = stream_holder_new(n, TTL);
+		assert_int_equal(leader_request_lease(stage->producer, stage->now, n, &waiting),
+			n < STREAM_CLAIMS_MAX ? STREAM_LEASE_ANSWERED : STREAM_LEASE_NO_ROOM);
+	}
+	waiting.kind = STREAM_LEASE_CANCEL;
+	assert_int_equal(leader_request_lease(stage->producer, stage->now, 0, &waiting), STREAM_LEASE_ANSWERED);
+}
+
+static void a_claim_that_lacks_memory_waits_or_is_refused(void **state)
+{
+	struct stage *stage = *state;
+
+	append(stage, CREW_RECORDS_MIN);
+	struct reply *first = expect_claim(claim(stage, CREW_RECORDS_MIN), 0, CREW_RECORDS_MIN, 0);
+
+	crew_find(stage->producer, &group)->allowance = 0;
+	expect_nothing(stage);
+	append(stage, 1);
+	assert_int_equal(claim(stage, 1)->answer.verdict, STREAM_LEASE_NO_ROOM);
+	stage->claim.wait = STREAM_CLAIM_WAIT_MAX;
+	struct reply *waiting = claim(stage, 1);
+
+	assert_false(waiting->has_arrived);
+	run(stage, STREAM_CLAIM_WAIT_MAX);
+	assert_int_equal(waiting->answer.verdict, STREAM_LEASE_REPEATED);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, first), STREAM_LEASE_APPLIED);
+	expect_claim(claim(stage, 1), CREW_RECORDS_MIN, 1, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -868,6 +904,8 @@ int main(void)
 		TEST(an_answer_has_a_limited_size),
 		TEST(a_trim_ends_a_lease_only_if_the_leader_never_read_its_record),
 		TEST(a_stored_lease_stays_readable),
+		TEST(the_groups_of_a_stream_share_a_limit_of_waiting_claims),
+		TEST(a_claim_that_lacks_memory_waits_or_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -283,8 +283,8 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		whole = input_of(shape.type[PART_VALUE], &input);
 	call.batches = verb_can_batch(&call);
 	call.is_upgraded = verb_wants_upgrade(&call) && remote_has_capabilities(remote, SKILL_V0_9);
-	status = verb_has_plan(&options) && !call.is_upgraded ? remote_outcome(remote, ERROR_OLDER_MEMBER)
-							      : run_call(remote, settings, &call, &output);
+	status = verb_needs_upgrade(&call) && !call.is_upgraded ? remote_outcome(remote, ERROR_OLDER_MEMBER)
+								: run_call(remote, settings, &call, &output);
 	if (output.size > 0)
 		printed = collection_print(&output);
 	if (printed != EXIT_YES && status == EXIT_YES && verb->writes && !settings->print_version)

@@ -117,6 +117,7 @@ has_features_of_0_8_and_waits() { # DIRECTORY
 	daemon "$1"
 	has_content
 	mosaik-map incr m counter
+	run -76 mosaik-map incr m counter --ttl 1h
 	mosaik-map edit m --quota 32M
 	mosaik-pqueue pause q
 	mosaik-stream create-group r g --backoff 1s

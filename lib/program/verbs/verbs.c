@@ -93,9 +93,14 @@ bool verb_has_plan(const struct verb_options *options)
 	return options->at > 0 || options->every > 0;
 }
 
+bool verb_needs_upgrade(const struct verb_call *call)
+{
+	return verb_has_plan(call->options) || (verb_is_increment(call->verb) && call->options->ttl > 0);
+}
+
 bool verb_wants_upgrade(const struct verb_call *call)
 {
-	return verb_has_plan(call->options) || call->verb->other == verb_encode_job;
+	return verb_needs_upgrade(call) || call->verb->other == verb_encode_job;
 }
 
 void verb_add_plan(const struct verb_options *options, struct buffer *command)
@@ -340,7 +345,7 @@ static void encode(const struct verb_call *call, struct buffer *out)
 
 	if (uses_revisions(call) && !verb_is_list(verb))
 		encode_revised(call, out);
-	else if (call->options->ttl > 0)
+	else if (call->options->ttl > 0 && !verb_is_increment(verb))
 		encode_for(call, out);
 	else if (verb->bare)
 		verb->bare(out);

@@ -64,7 +64,7 @@ struct verb_options {
 	const char *prefix;          /* of keys; NULL: all */
 	size_t from_size, to_size, prefix_size;   /* of those that may contain NUL; 0: up to the first NUL */
 	const char *value;           /* what else the verb needs to know; NULL: not given */
-	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
+	msec ttl;                    /* put, add, cas, incr: the entry goes after so long; 0: it stays */
 	msec delay;                  /* push to a pqueue: until the job is ready; 0: none */
 	msec at, every;              /* push to a pqueue: see struct job_record; 0: not given */
 	struct push_conditions push;
@@ -173,7 +173,8 @@ unsigned verb_conditions(const struct verb_options *options);
 /* With `at` or `every`, wraps the pqueue_push_with or pqueue_add in *command. It then needs SKILL_V0_9. */
 void verb_add_plan(const struct verb_options *options, struct buffer *command);
 bool verb_has_plan(const struct verb_options *options);
-/* Returns whether the call has a plan, or is a `get` of jobs, which shows more with SKILL_V0_9. */
+bool verb_needs_upgrade(const struct verb_call *call); /* its command needs SKILL_V0_9 */
+/* Returns whether the call needs the upgrade, or is a `get` of jobs, which shows more with SKILL_V0_9. */
 bool verb_wants_upgrade(const struct verb_call *call);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);

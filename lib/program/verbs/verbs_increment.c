@@ -47,5 +47,10 @@ void verb_explain_increment(struct verb_call *call, const struct result *result)
 
 void verb_encode_increment(const struct verb_call *call, struct buffer *out)
 {
-	map_increment(out, buffer_bytes(&call->part[PART_KEY]), bytes_of_text(amount_of(call)));
+	struct bytes key = buffer_bytes(&call->part[PART_KEY]), by = bytes_of_text(amount_of(call));
+
+	if (call->options->ttl > 0)
+		map_increment_expiring(out, key, by, (uint64_t)call->options->ttl);
+	else
+		map_increment(out, key, by);
 }

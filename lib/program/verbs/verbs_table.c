@@ -113,8 +113,9 @@ static const struct verb map_verbs[] = {
 		"Compare and swap. If the condition (--from or --absent) holds, make the change\n"
 		"(--to or --delete). Otherwise print the value, and exit with status 1."},
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
-	{{"incr", "STORE KEY", "add 1 (or --by N) and print the sum", WRITES " by columns",
-		"Add to a number atomically, and print the sum. A missing key counts as 0."},
+	{{"incr", "STORE KEY", "add 1 (or --by N) and print the sum", WRITES " by ttl columns",
+		"Add to a number atomically, and print the sum. A missing key counts as 0.\n"
+		"--ttl applies only to a new key."},
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_VALUE, .other = verb_encode_increment},
 	{{"txn", "STORE", "apply the steps on stdin atomically", WRITES " ttl revisions",
 		"Apply the steps on stdin atomically, one per line. Conditions come first:\n"

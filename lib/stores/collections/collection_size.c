@@ -250,6 +250,8 @@ static uint64_t of_command(struct estimate *estimate, uint64_t op, size_t size)
 		return staging_size(estimate->self->staging) > 0;
 	case MAP_INCREMENT:
 	case MAP_EXACT_INCREMENT:
+	case MAP_EXPIRING_INCREMENT:
+		estimate->has_ttl |= op == MAP_EXPIRING_INCREMENT;
 		return estimate->self->kind == &map_kind ? of_increment(estimate) : 0;
 	case REVISION_TRANSACTION:
 		estimate->has_ttl = cbor_uint(&estimate->in) > 0;

@@ -17,6 +17,7 @@ void keyed_remove_many(struct call *call);   /* count: keys that were present */
 void map_apply_revised(struct call *call);   /* REVISION_TRANSACTION */
 void map_apply_increment(struct call *call);
 void map_apply_exact_increment(struct call *call);
+void map_apply_expiring_increment(struct call *call);
 /* Appends what a member proposes in place of a MAP_INCREMENT that could round an integer. Otherwise appends nothing. */
 void map_prepare_increment(const struct collection *self, uint64_t capabilities, struct bytes command, struct buffer *out);
 

@@ -81,6 +81,7 @@ static void put_sum(struct call *call, struct bytes key, struct bytes sum)
 static void increment(struct call *call, uint64_t op)
 {
 	struct bytes key = cbor_bytes(&call->in), by = cbor_bytes(&call->in), before = {0};
+	uint64_t ttl = op == MAP_EXPIRING_INCREMENT ? cbor_uint_up_to(&call->in, LEASE_TTL_MAX) : 0;
 	struct parts parts = parts_of_key(key);
 	struct buffer sum = {0};
 	const struct tree_entry *entry;
@@ -90,6 +91,8 @@ static void increment(struct call *call, uint64_t op)
 	entry = tree_get(&call->self->tree, key);
 	if (entry != NULL)
 		before = tree_entry_value(entry);
+	else
+		call->ttl = ttl;
 	enum type type = call->self->shape.type[PART_VALUE];
 	const struct bytes *old = entry != NULL ? &before : NULL;
 
@@ -108,6 +111,11 @@ void map_apply_increment(struct call *call)
 void map_apply_exact_increment(struct call *call)
 {
 	increment(call, MAP_EXACT_INCREMENT);
+}
+
+void map_apply_expiring_increment(struct call *call)
+{
+	increment(call, MAP_EXPIRING_INCREMENT);
 }
 
 /*

@@ -62,6 +62,8 @@ command_function *revision_command(uint64_t op)
 		return map_apply_increment;
 	if (op == MAP_EXACT_INCREMENT)
 		return map_apply_exact_increment;
+	if (op == MAP_EXPIRING_INCREMENT)
+		return map_apply_expiring_increment;
 	return op == REVISION_STAMP ? apply_stamped : op == REVISION_TRANSACTION ? map_apply_revised : NULL;
 }
 
@@ -74,7 +76,9 @@ uint64_t revision_command_needs(struct bytes command)
 		(void)cbor_uint(&in);
 		op = command_open(&in, cbor_bytes(&in));
 	}
-	return SKILL_GATE | (op == MAP_INCREMENT ? SKILL_V0_8 : op == MAP_EXACT_INCREMENT ? SKILL_V0_9 : 0);
+	if (op == MAP_EXACT_INCREMENT || op == MAP_EXPIRING_INCREMENT)
+		return SKILL_GATE | SKILL_V0_9;
+	return SKILL_GATE | (op == MAP_INCREMENT ? SKILL_V0_8 : 0);
 }
 
 /* ---- the operations of the state ---- */

@@ -46,6 +46,14 @@ void map_increment(struct buffer *out, struct bytes key, struct bytes by)
 	cbor_put_bytes(out, by);
 }
 
+void map_increment_expiring(struct buffer *out, struct bytes key, struct bytes by, uint64_t ttl)
+{
+	command_head(out, MAP_EXPIRING_INCREMENT, 3);
+	cbor_put_bytes(out, key);
+	cbor_put_bytes(out, by);
+	cbor_put_uint(out, ttl);
+}
+
 /* A step is a string of the kind and the key, and one of the value if it has one. */
 static bool has_value(enum map_step_kind kind)
 {

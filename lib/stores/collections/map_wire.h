@@ -37,6 +37,8 @@ void map_cas(struct buffer *out, const struct map_swap *swap);
  * into MAP_EXACT_INCREMENT, which has the same fields, and also gives MISMATCH for sum_rounds_integer.
  */
 void map_increment(struct buffer *out, struct bytes key, struct bytes by);
+/* Like MAP_EXACT_INCREMENT, but a key that it creates gets this TTL, in msec. Needs SKILL_V0_9. */
+void map_increment_expiring(struct buffer *out, struct bytes key, struct bytes by, uint64_t ttl);
 
 /* One line of a transaction. */
 enum map_step_kind {

@@ -29,6 +29,22 @@ version_after() { "$@" --print-version | tail -n 1; }
 	[ "$(mosaik-map ttl m expiring)" != none ]
 }
 
+@test "incr gives a TTL only to the key that it creates" {
+	daemon 'map m'
+	gateway g
+	mosaik-map put m permanent 1
+	[ "$(mosaik-map incr m permanent --ttl 1h)" = 2 ]
+	post 200 map/m/ttl '{"key":"permanent"}' '{"ttl_ms":null}'
+	[ "$(mosaik-map incr m calls --ttl 100h --by 5)" = 5 ]
+	post 200 map/m/incr '{"key":"calls","ttl":"1h"}' '*"6"*'
+	post 200 map/m/ttl '{"key":"calls"}'
+	[ "$(jq .ttl_ms <<<"$reply")" -gt $((99 * 3600000)) ]
+	mosaik-map get m calls --revisions
+	post 200 map/m/incr '{"key":"brief","ttl":"1ms"}' '*"1"*'
+	mosaik-map wait m brief --absent -W "$(scaled 30)"
+	[ "$(mosaik-map incr m brief --ttl 1h)" = 1 ]
+}
+
 @test "an increment that would round a JSON integer is refused, also in a stored log" {
 	tar -xzf "$BATS_TEST_DIRNAME/../../stores/exact-1.tar.gz" --no-same-owner
 	use_sample_network stored

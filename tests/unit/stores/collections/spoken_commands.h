@@ -368,6 +368,10 @@ static const struct spoken spoken_commands[] = {
 		"821819f6"},
 	{"outcome list done", 1,
 		"8300008140"},
+	{"map increment with a ttl", 0,
+		"841844436b6579413219ea60"},
+	{"map increment with a ttl", 1,
+		"830001814132"},
 };
 
 #endif

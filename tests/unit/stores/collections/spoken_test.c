@@ -495,6 +495,15 @@ static void say_shared_runs(void)
 	queue.ops->free(queue.self);
 }
 
+static void say_expiring_increment(void)
+{
+	struct state map = collection_new(&(struct collection_shape){.kind = COLLECTION_MAP});
+
+	map_increment_expiring(&said, KEY, bytes_of_text("2"), 60000);
+	say_applied(&map, "map increment with a ttl");
+	map.ops->free(map.self);
+}
+
 static void say_increments_and_lookups(void)
 {
 	struct state map = collection_new(&(struct collection_shape){.kind = COLLECTION_MAP});
@@ -544,6 +553,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_increments_and_lookups();
 	say_shared_runs();
 	say_outcomes();
+	say_expiring_increment();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

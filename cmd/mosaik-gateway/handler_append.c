@@ -5,14 +5,18 @@
  * stream's table.
  *
  * A request with `as` first reads that publisher's mark, and sends the records above it. A mismatch repeats both steps.
+ *
+ * Lines that exceed one batch are committed in parts, each after the result of the one before.
  */
 #include "program/formats/json_put.h"
+#include "program/api/api_lines.h"
 #include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "io/keys/key.h"
 #include "streams/replica/stream_command.h"
 
 #define RETRY_DELAY 100 /* msec */
+#define NO_OFFSET UINT64_MAX
 
 struct spare_publisher {
 	struct id id; /* zero: none is borrowed */
@@ -23,7 +27,14 @@ struct append_task {
 	struct spare_publisher spare;
 	uint64_t after; /* for the spare: an offset from before any try that may have been applied */
 	msec retry_at; /* 0: the channel has not failed */
-	struct buffer records;
+	struct buffer records; /* of the present part */
+	uint64_t count; /* of those records */
+	struct {
+		uint64_t index; /* of the present one */
+		struct bytes rest; /* the lines after it */
+		uint64_t stored; /* records of the earlier ones */
+		uint64_t offset; /* of the first record; NO_OFFSET: a failover has hidden it */
+	} parts;
 	enum { RECORDS_ARE_UNSENT, RECORDS_ARE_COMPRESSED, RECORDS_ARE_PLAIN } form; /* of the last try */
 
 	/* Only with `as`: */
@@ -32,11 +43,6 @@ struct append_task {
 	uint64_t mark;
 	struct numbered_part skipped, all;
 };
-
-static uint64_t count_of(const struct task *task)
-{
-	return task->request.member[API_DATA].name ? 1 : task->request.member[API_RECORDS].number;
-}
 
 static void choose_publisher(struct task *task, struct stream_command *append)
 {
@@ -65,6 +71,14 @@ static bool is_named(const struct task *task)
 
 static bool read_operands(struct task *task, struct append_task *state)
 {
+	const struct api_value *member = task->request.member;
+
+	if (api_route_media(task->request.route) == API_TAKES_LINES) {
+		state->parts.rest = member[API_RECORDS].json;
+		state->count = api_lines_take_part(&state->parts.rest, &state->records);
+		return true;
+	}
+	state->count = member[API_DATA].name ? 1 : member[API_RECORDS].number;
 	if (!api_operands_records(&task->request, &state->records, &task->error))
 		return false;
 	if (!is_named(task))
@@ -73,7 +87,7 @@ static bool read_operands(struct task *task, struct append_task *state)
 		!api_operands_number_field(&task->request, buffer_bytes(&state->records), &state->field, &task->error))
 		return false;
 	state->all = numbering_up_to(buffer_bytes(&state->field), buffer_bytes(&state->records), NUMBERING_MAX);
-	state->mark = task->request.member[API_AFTER_MARK].number;
+	state->mark = member[API_AFTER_MARK].number;
 	return true;
 }
 
@@ -102,7 +116,7 @@ static void send_batch(struct task *task, struct append_task *state)
 		.mark = {buffer_bytes(&state->name), state->all.last}};
 	struct buffer compressed = {0};
 
-	append.batch = (struct stream_batch){.count = count_of(task) - state->skipped.count,
+	append.batch = (struct stream_batch){.count = state->count - state->skipped.count,
 		.produced = runtime_wall(catalog->runtime),
 		.origin = blob_bytes(origin),
 		.records = bytes_of(state->records.data + state->skipped.size, state->records.size - state->skipped.size)};
@@ -140,6 +154,11 @@ static void on_failure(struct task *task, struct append_task *state, enum error 
 	if (reason == ERROR_NO_CAPACITY && task->effect == API_NOT_APPLIED) {
 		api_fail(&task->error, 503, "full", "the stream has reached its quota, or the disks of its replicas are full");
 		task_finish(task);
+	} else if (reason == ERROR_NO_CAPACITY && state->parts.index > 0) {
+		api_fail(&task->error, 504, "indeterminate",
+			"the stream has reached its quota, or the disks of its replicas are full, after at least %llu lines",
+			(unsigned long long)state->parts.stored);
+		task_finish(task);
 	} else if ((reason == ERROR_NOT_LEADER || reason == ERROR_GRACEFUL) &&
 		task_now(task) < task->deadline - task->runner->timeout / 2) {
 		state->retry_at = task_now(task) + RETRY_DELAY;
@@ -148,12 +167,36 @@ static void on_failure(struct task *task, struct append_task *state, enum error 
 	}
 }
 
+static uint64_t first_offset(const struct append_task *state, const struct stream_result *result)
+{
+	if (state->parts.index > 0)
+		return state->parts.offset;
+	return result->added == state->count ? result->next - result->added : NO_OFFSET;
+}
+
+static void begin_next_part(struct task *task, struct append_task *state, const struct stream_result *result)
+{
+	state->parts.offset = first_offset(state, result);
+	state->parts.stored += state->count;
+	state->parts.index++;
+	state->spare.next += state->count;
+	state->after = result->next;
+	state->form = RECORDS_ARE_UNSENT;
+	buffer_clear(&state->records);
+	state->count = api_lines_take_part(&state->parts.rest, &state->records);
+	task->effect = API_MAYBE_APPLIED;
+	task_extend(task);
+}
+
 static void put_result(struct task *task, const struct stream_result *result)
 {
+	const struct append_task *state = task->state;
+
 	json_put_open(&task->output, NULL, '{');
-	if (result->added == count_of(task))
-		json_put_number(&task->output, "offset", result->next - result->added);
-	json_put_number(&task->output, "added", task->request.member[API_PUBLISHER].name ? result->added : count_of(task));
+	if (first_offset(state, result) != NO_OFFSET)
+		json_put_number(&task->output, "offset", first_offset(state, result));
+	json_put_number(&task->output, "added",
+		task->request.member[API_PUBLISHER].name ? result->added : state->parts.stored + state->count);
 	json_put_number(&task->output, "next", result->next);
 	if (task->request.member[API_PUBLISHER].name)
 		json_put_number(&task->output, "number", result->number);
@@ -231,6 +274,9 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	}
 	if (stream_result_decode(answer->bytes, &result) != OK || result.kind == STREAM_INVALID) {
 		task_explain(task, ERROR_MALFORMED);
+	} else if (result.kind == STREAM_APPLIED && state->parts.rest.size > 0) {
+		begin_next_part(task, state, &result);
+		return;
 	} else if (result.kind == STREAM_APPLIED) {
 		put_result(task, &result);
 	} else if (result.kind == STREAM_OUT_OF_ORDER) {
@@ -240,7 +286,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	} else if (result.kind == STREAM_EVICTED && !id_is_zero(&state->spare.id) && task->effect == API_NOT_APPLIED) {
 		state->after = result.next;
 		return;
-	} else if (result.kind == STREAM_EVICTED) {
+	} else if (result.kind == STREAM_EVICTED && state->parts.index == 0) {
 		task->effect = API_MAYBE_APPLIED;
 		api_fail(&task->error, 410, "indeterminate",
 			"the stream has forgotten publishers since 'after', so it cannot recognise a retry");
@@ -260,7 +306,7 @@ static void fini(struct task *task)
 	buffer_fini(&state->records);
 	buffer_fini(&state->name);
 	buffer_fini(&state->field);
-	spare->next += count_of(task);
+	spare->next += state->count;
 	if (!id_is_zero(&spare->id))
 		*(struct spare_publisher *)queue_put(&task->runner->publishers, sizeof *spare) = *spare;
 }

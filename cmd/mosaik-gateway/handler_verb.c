@@ -41,7 +41,7 @@ static void start(struct task *task)
 	}
 	call->batches = verb_can_batch(call);
 	call->is_upgraded = verb_wants_upgrade(call) && channel_has_capabilities(task->user.channel, SKILL_V0_9);
-	if (verb_has_plan(call->options) && !call->is_upgraded)
+	if (verb_needs_upgrade(call) && !call->is_upgraded)
 		task_fail(task, ERROR_OLDER_MEMBER);
 }
 
@@ -84,6 +84,8 @@ static void explain_no(struct task *task, enum outcome outcome)
 
 	if (outcome == OUTCOME_NOTHING)
 		api_fail(&task->error, 404, "not-found", "there is no such entry");
+	else if (outcome == OUTCOME_FULL && api_route_media(task->request.route) != API_TAKES_JSON)
+		api_fail(&task->error, 503, "full", "the queue is full, so the job was not stored; 'edit' raises its capacity");
 	else if (outcome == OUTCOME_FULL)
 		api_fail(&task->error, 409, "full", "the queue is full, so the job was not stored%s",
 			may_evict ? "; 'edit' raises its capacity, and a queue that is not above it accepts 'evict'" : "");

@@ -5,6 +5,7 @@
 
 #include "mesh/access/access.h"
 #include "program/api/api_guard.h"
+#include "program/api/api_lines.h"
 #include "program/api/api_openapi.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/page.h"
@@ -154,6 +155,14 @@ static bool check_waiting(const struct gateway *gateway, const struct api_reques
 			most);
 }
 
+static bool check_media(const struct http_exchange *exchange, const struct http_request *request, const struct api_route *route,
+	struct api_error *error)
+{
+	return api_route_media(route) != API_TAKES_LINES ||
+		api_lines_check_type(http_request_header(exchange, "Content-Type"), request->head.is_gzip, request->body,
+			error);
+}
+
 static bool check_permission(const struct gateway *gateway, const struct api_request *request, struct api_error *error)
 {
 	const struct access_target target = channel_target(request->kind, request->name);
@@ -279,7 +288,8 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 	} else if (api_request_read(request->path, read ? bytes_of_text(read) : request->body, &parsed, &error) &&
 		(!read || !parsed.writes || api_fail(&error, 405, "route", "this verb writes, so it needs POST")) &&
 		(request->query.count == 0 || api_request_read_priority(request->query.value, &parsed, &error)) &&
-		check_permission(gateway, &parsed, &error) && check_waiting(gateway, &parsed, &error)) {
+		check_media(exchange, request, parsed.route, &error) && check_permission(gateway, &parsed, &error) &&
+		check_waiting(gateway, &parsed, &error)) {
 		if (wants_json)
 			api_request_select_json(&parsed);
 		task_runner_add(&gateway->runner, exchange, &parsed,

@@ -19,6 +19,7 @@
 #define LOOKUP_TIMEOUT 1000 /* msec */
 #define RECALL_IN_FLIGHT_MAX 16 /* daemons */
 #define RETRY_PAUSE 50 /* msec */
+#define RETRY_AFTER "1" /* seconds */
 
 msec task_now(const struct task *task)
 {
@@ -63,6 +64,8 @@ static void send_error(struct http_exchange *exchange, const struct api_error *e
 		http_write(exchange, buffer_bytes(&line));
 		http_abort(exchange);
 	} else {
+		if (error->status == 503)
+			http_add_header(exchange, "Retry-After", RETRY_AFTER);
 		http_respond(exchange, error->status, API_ERROR_TYPE API_CHARSET, buffer_bytes(&line));
 	}
 	buffer_fini(&line);

@@ -40,14 +40,66 @@ sender() {
 	[ "$(mosaik-pqueue len q)" = 2 ]
 }
 
-@test "a plain body above one append gets 413, and nothing of it is stored" {
+@test "a line or a raw body above one record gets 413, and nothing of the body is stored" {
 	daemon 'stream s --keep 1G' 'pqueue q'
 	gateway g
-	seq 65537 >many
-	printf '%600000s\n' a b >large
-	for body in many large; do get 413 stream/s/append.lines --data-binary @$body; done
-	for route in stream/s/append.raw pqueue/q/add.raw; do get 413 $route --data-binary @large; done
+	printf '%600000s\n%600000s\n%1047553s\n' a b c >large
+	for route in stream/s/append.lines stream/s/append.raw pqueue/q/add.raw; do get 413 $route --data-binary @large; done
 	post 200 stream/s/info '' '*"next":0,*'
+}
+
+@test "lines above one log command are stored in order, and a failure after the first part is not a refusal" {
+	daemon 'stream s --keep 1G' 'stream small --keep 1G --quota 4M'
+	gateway g
+	{ seq 200000 && printf '%1047552s\n\n' longest && seq 9; } >body
+	post 200 stream/s/append.lines first
+	post 200 stream/s/append.lines @body '{"offset":1,"added":200011,"next":200012}'
+	post 200 stream/s/append.lines last '{"offset":200012,*'
+	records s | cmp - <(echo first && cat body && echo last)
+	head -c 6000000 /dev/urandom | base64 -w 1000 >body
+	post 504 stream/small/append.lines @body '*quota*"applied":"unknown"*'
+	records small >stored
+	[ -s stored ]
+	cmp -n "$(wc -c <stored)" stored body
+}
+
+@test "append.lines refuses a type whose lines it cannot find, and a plain route may end with a slash" {
+	daemon 'stream s --keep 1G' 'pqueue q'
+	gateway g
+	echo packed | gzip >packed
+	for type in application/gzip 'Application/X-GZIP ; a=b' 'text/plain;charset=utf-16' 'text/plain; a=b; Charset="UTF-16LE"'; do
+		get 415 stream/s/append.lines --data-binary @packed -H "Content-Type: $type"
+	done
+	gzip <packed | get 415 stream/s/append.lines --data-binary @- -H 'Content-Type: application/gzip' -H 'Content-Encoding: gzip'
+	get 200 stream/s/append.lines --data-binary @packed -H 'Content-Type: application/gzip' -H 'Content-Encoding: gzip'
+	get 200 stream/s/append.lines/ -d plain -H 'Content-Type: text/plain; charset=utf-8'
+	get 200 stream/s/append.raw/ -d raw -H 'Content-Type: application/gzip'
+	[ "$(records s)" = $'packed\nplain\nraw' ]
+	get 200 'pqueue/q/add.raw/?priority=7' -d job
+	post 400 pqueue/q/len/
+	post 200 pqueue/q/ls '' '{"priority":7,*'
+}
+
+@test "a full queue tells a plain sender to try again" {
+	daemon 'pqueue q --capacity 1'
+	gateway g
+	post 200 pqueue/q/add.raw one
+	get 503 pqueue/q/add.raw -d two -D head
+	[[ $reply == *'"error":"full"'*'"applied":"no"'* ]]
+	grep -qi '^Retry-After: 1' head
+	post 200 pqueue/q/take
+	post 200 pqueue/q/add.raw two
+}
+
+@test "simultaneous reads and claims of large records all succeed" {
+	daemon 'stream s --keep 1G'
+	gateway g
+	printf '%900000s\n' {1..40} | mosaik-produce --replicated s
+	for request in 'read {"count":1}' 'claim {"as":"g","ttl":3600,"wait":600}'; do
+		curl -sZ --no-progress-meter --parallel-immediate --unix-socket g -d "${request#* }" -o 'answer#1' \
+			"localhost/v1/stream/s/${request%% *}#[1-40]"
+		[ "$(find . -name 'answer*' -size +900000c -print -delete | wc -l)" = 40 ]
+	done
 }
 
 @test "every route takes gzip, and refuses damaged data and other codings" {
@@ -58,7 +110,7 @@ sender() {
 	get 200 stream/s/append.lines "${gzip[@]}" -H 'Transfer-Encoding: chunked'
 	echo '{"data":"60001"}' | gzip >body
 	get 200 stream/s/append "${gzip[@]}"
-	for damage in 'head -c -1' 'cat - url' gunzip; do
+	for damage in 'head -c -1' 'cat - url' gunzip 'sed d'; do
 		echo text >url
 		seq 9 | gzip | $damage >body
 		get 400 stream/s/append.lines "${gzip[@]}"

@@ -5,6 +5,7 @@
  */
 #include "program/api/api_guard.h"
 #include "program/api/api_handle.h"
+#include "program/api/api_lines.h"
 #include "program/api/api_operands.h"
 #include "stores/values/document.h"
 
@@ -35,6 +36,16 @@ static bool read_numbered(const struct api_request *request, struct buffer *reco
 	return is_valid;
 }
 
+static bool divide_lines(const struct api_value *lines, struct buffer *out)
+{
+	uint64_t count = 0;
+
+	for (struct bytes rest = lines->json; rest.size > 0; buffer_clear(out))
+		count += api_lines_take_part(&rest, out);
+	ASSERT(count == lines->number);
+	return true;
+}
+
 static bool encode(const struct api_request *request, enum type type, struct buffer *out, struct api_error *error)
 {
 	const struct collection_shape shape = {.kind = request->kind, .type = {type, type, type}};
@@ -50,6 +61,8 @@ static bool encode(const struct api_request *request, enum type type, struct buf
 		return read_numbered(request, out, error);
 	if (request->action == API_DO_TXN)
 		return api_operands_steps(request, &shape, out, error);
+	if (api_route_media(request->route) == API_TAKES_LINES)
+		return divide_lines(&request->member[API_RECORDS], out);
 	if (request->action == API_DO_APPEND)
 		return api_operands_records(request, out, error);
 	if (request->action == API_DO_BATCH)
@@ -96,6 +109,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		check_refusal(&error);
 	(void)api_framing_wants_json(path, field);
 	if (api_request_takes_priority(path) && !api_request_read_priority(field, &request, &error))
+		check_refusal(&error);
+	if (!api_lines_check_type(field, data[0] % 2, bytes_of(data, size), &error))
 		check_refusal(&error);
 	check_guard(field);
 	api_request_fini(&request);

@@ -424,7 +424,8 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 		exchange->phase = HTTP_PENDING;
 		exchange->polled_until = uv_now(server->options.loop) + POLL_TIME;
 		exchange->request.body = buffer_bytes(&exchange->body);
-		exchange->request.is_damaged = exchange->gzip && !http_gzip_is_complete(exchange->gzip);
+		exchange->request.is_damaged = exchange->request.head.is_gzip &&
+			!(exchange->gzip && http_gzip_is_complete(exchange->gzip));
 		drop_gzip(exchange);
 		server->options.on_body(server->options.self, exchange, &exchange->request);
 		exchange->request.body = bytes_of(NULL, 0);

@@ -294,16 +294,6 @@ static bool decode_base64(const struct api_value *value, enum type type, struct 
 		api_fail(error, 400, "operand", "'%s_b64' must be base64 with padding", value->name);
 }
 
-bool api_value_next(struct bytes *rest, struct api_value *element)
-{
-	if (element->encoding != API_IS_PLAIN)
-		return document_element(rest, &element->json);
-	if (rest->size == 0)
-		return false;
-	element->json = text_take(rest, "\n");
-	return true;
-}
-
 bool api_value_text(const struct api_value *value, enum type type, struct buffer *out, struct api_error *error)
 {
 	struct bytes json = value->json;

@@ -139,8 +139,6 @@ void api_body_put_seconds(struct bytes json, struct buffer *out);
 /* Returns false unless exactly one of the two members is present. */
 bool api_body_has_either(const struct api_value member[API_MEMBERS], enum api_member a, enum api_member b,
 	struct api_error *error);
-/* Moves the next element of an array from *rest to element->json. *element starts as a copy of the array. */
-bool api_value_next(struct bytes *rest, struct api_value *element);
 /* Appends a key, value or priority as it would be typed on the command line. Returns false if its JSON type does not fit. */
 bool api_value_text(const struct api_value *value, enum type type, struct buffer *out, struct api_error *error);
 

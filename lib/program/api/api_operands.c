@@ -262,7 +262,7 @@ bool api_operands_records(const struct api_request *request, struct buffer *out,
 
 	if (!element.name)
 		return add_record(&request->member[API_DATA], out, error);
-	while (api_value_next(&rest, &element))
+	while (document_element(&rest, &element.json))
 		if (!add_record(&element, out, error))
 			return false;
 	return true;

@@ -31,7 +31,7 @@ bool api_operands_keys(const struct api_request *request, const struct collectio
 /* Appends the steps of a `txn`, for struct map_txn. */
 bool api_operands_steps(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
 	struct api_error *error);
-/* Fills an empty buffer with the records of an `append`, in the form of records/records.h. */
+/* Fills an empty buffer with the records of an `append` or `append.raw`, in the form of records/records.h. */
 bool api_operands_records(const struct api_request *request, struct buffer *out, struct api_error *error);
 /* These two fill an empty buffer with the member `as` or `number_by`. The second also checks the numbers of the records. */
 bool api_operands_publisher(const struct api_request *request, struct buffer *out, struct api_error *error);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "program/api/api_admin.h"
+#include "program/api/api_lines.h"
 #include "core/base/text.h"
 #include "io/os/host.h"
 #include "mesh/discovery/card.h"
@@ -16,6 +17,15 @@
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
 /* ---- the path ---- */
+
+/* Returns the path up to the end of its verb. Some senders add a slash to the URL of a plain route. */
+static struct bytes stem_of(const char *path)
+{
+	struct bytes whole = bytes_of_text(path);
+
+	return text_ends_with(whole, ".raw/") || text_ends_with(whole, ".lines/") ? bytes_of(path, whole.size - 1)
+										  : api_framing_stem(path);
+}
 
 static bool refuse_verb(unsigned kind, const char *name, struct api_error *error)
 {
@@ -33,7 +43,7 @@ static bool refuse_verb(unsigned kind, const char *name, struct api_error *error
 
 static bool read_verb(const char *name, struct api_request *request, struct api_error *error)
 {
-	struct bytes wanted = api_framing_stem(name);
+	struct bytes wanted = stem_of(name);
 
 	for (const struct api_route *route = api_routes(request->kind); route->name; route++) {
 		if (!bytes_equal(wanted, bytes_of_text(route->name)))
@@ -86,7 +96,7 @@ static bool read_name(struct bytes encoded, struct api_request *request, struct 
 bool api_request_read_path(const char *path, struct api_request *request, struct api_error *error)
 {
 	const char *kind = strncmp(path, PREFIX, strlen(PREFIX)) == 0 ? path + strlen(PREFIX) : "";
-	const char *first = strchr(kind, '/'), *last = strrchr(kind, '/');
+	const char *first = strchr(kind, '/'), *last = memrchr(kind, '/', stem_of(kind).size);
 
 	*request = (struct api_request){.verb = NULL};
 	if (!first || !last || first == last)
@@ -101,7 +111,7 @@ bool api_request_read_path(const char *path, struct api_request *request, struct
 
 bool api_request_takes_priority(const char *path)
 {
-	return text_ends_with(api_framing_stem(path), "/" API_ADD_RAW);
+	return text_ends_with(stem_of(path), "/" API_ADD_RAW);
 }
 
 bool api_request_read_priority(const char *encoded, struct api_request *request, struct api_error *error)
@@ -133,11 +143,7 @@ static bool read_plain(struct bytes body, struct api_request *request, struct ap
 	*value = (struct api_value){.name = rule->name, .json = buffer_bytes(&request->object), .encoding = API_IS_PLAIN};
 	if (request->verb)
 		request->member[API_PRIORITY] = default_priority();
-	for (; member == API_RECORDS && body.size > 0; value->number++)
-		(void)text_take(&body, "\n");
-	if (value->number > rule->most)
-		return api_fail(error, 413, "too-large", "the body has more than %llu lines", (unsigned long long)rule->most);
-	return value->number >= rule->least || api_fail(error, 400, "usage", "the body has no line");
+	return member != API_RECORDS || api_lines_count(body, &value->number, error);
 }
 
 /* null can be a key or value of the type json. It means "not given" only where that reading is impossible. */

@@ -28,6 +28,13 @@ reports() {
 	[ "$status" = "$1" ] && jq -e "$2" report.err
 }
 
+# ends_with STATUS PATTERN: the exit status, and the last line of the text
+ends_with() {
+	local status=0
+	mosaik status >screen.err || status=$?
+	[ "$status" = "$1" ] && tail -n 1 screen.err | grep "$2"
+}
+
 logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 
 @test "status, /health and the log follow a cluster from healthy to degraded to unavailable" {
@@ -47,8 +54,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 
 	kill -STOP "${daemons[3]}"
 	eventually reports 1 '[.problems[].problem] == ["voter-down"] and [.stores[].up] == [2, 2]'
-	run -1 mosaik status
-	[[ ${lines[-1]} == "voter-down: web3 ("*"; start it, or "*"'mosaik node remove web3'"* ]]
+	eventually ends_with 1 "^voter-down: web3 (.*; start it, or .*'mosaik node remove web3'"
 	eventually health_is 1 200 ok
 	eventually logs 1 "warning: map 'conf': voter web3 .* is lost: "
 

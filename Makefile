@@ -6,7 +6,7 @@
 #   make lint            install what is missing, build, run the linters
 #   make check-all       the same for every lint and test, partly with sanitizers; check-rest omits what make check runs
 #   make quick           for the edit loop: build and run only what T selects (default: unit tests and fuzz corpora)
-#   make install         programs, their library, man pages and completions below $(DESTDIR)$(PREFIX); also uninstall
+#   make install         programs, their library, clients, man pages and completions below $(DESTDIR)$(PREFIX); also uninstall
 #   make dist            the sources as build/mosaik-VERSION.tar.gz
 #   make deb             a package for this Debian in build/deb/, with a systemd unit; deb-deps: what that needs
 #   make deps            install what make and make check need (apt); also lint-deps, check-all-deps, analyze-deps, bench-deps
@@ -148,7 +148,7 @@ help:
 # Pairs of the form SOURCE=TARGET, for install and uninstall.
 INSTALLED := $(if $(SO),$(SO)=$(LIBDIR)/mosaik/$(SONAME)) $(foreach p,$(PROGRAMS),$B/bin/$p=$(BINDIR)/$p) \
 	$(foreach m,$(wildcard man/*.[1-8]) $(GUIDES),$m=$(MANDIR)/man$(subst .,,$(suffix $m))/$(notdir $m)) \
-	cmd/package/alerts.yml=$(PREFIX)/share/mosaik/alerts.yml \
+	$(foreach f,cmd/package/alerts.yml cmd/clients/mosaik.py cmd/clients/mosaik.mjs,$f=$(PREFIX)/share/mosaik/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/bash/*),$f=$(PREFIX)/share/bash-completion/completions/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/zsh/*),$f=$(PREFIX)/$(ZSH_FUNCTIONS)/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/fish/*.fish),$f=$(PREFIX)/share/fish/vendor_completions.d/$(notdir $f)) \

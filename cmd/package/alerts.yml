@@ -79,6 +79,20 @@ groups:
     expr: mosaik_troubles > 0
     labels: {severity: warning}
     annotations: {summary: "{{ $labels.instance }} reports a fault, such as a damaged store or an invalid configuration."}
+  # Scrape the gateways too, in any job. Status 503 includes full queues and stores that do not exist.
+  - alert: MosaikGatewayErrors
+    expr: >
+      sum by (instance) (rate(mosaik_gateway_requests_total{code=~"5.."}[5m]))
+      / sum by (instance) (rate(mosaik_gateway_requests_total[5m])) > 0.05
+      unless on (instance) mosaik_gateway_connected == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations: {summary: "The gateway {{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests."}
+  - alert: MosaikGatewayCutOff
+    expr: mosaik_gateway_connected == 0
+    for: 1m
+    labels: {severity: critical}
+    annotations: {summary: "The gateway {{ $labels.instance }} does not reach its network."}
   # The next five last until the records are retried or dismissed.
   - alert: MosaikRecordsLost
     expr: max by (stream, group, kind, id) (last_over_time(mosaik_backlog_lost_records[1m])) > 0

@@ -46,6 +46,13 @@ unread_series() {
 	fires 'DiskLow DiskFault Fault JobsFailed' "$online" mosaik_{troubles,store_{disk_fault,disk_free_bytes,jobs_failed}}=1+0x30
 }
 
+@test "a gateway fires an alert if many of its requests fail, or if it is cut off" {
+	local requests=mosaik_gateway_requests_total
+	fires '' mosaik_gateway_connected=1+0x30 "$requests"'{code="'{200,404}'"}=0+100x30' "$requests"'{code="503"}=0+1x30'
+	fires GatewayErrors mosaik_gateway_connected=1+0x30 "$requests"'{code="200"}=0+100x30' "$requests"'{code="504"}=0+10x30'
+	fires GatewayCutOff mosaik_gateway_connected=0+0x30 "$requests"'{code="503"}=0+10x30'
+}
+
 @test "a dead host fires one alert for all of its stores" {
 	local series=() labels
 	for labels in '{instance="'{a,b}'",store="'{x,y,z}'"}'; do

@@ -111,7 +111,7 @@ has_conflict() {
 	grep -o 'mosaik_[a-z_]*' "$man/../cmd/package/alerts.yml" >used
 	[ -s used ]
 	while read -r metric; do
-		grep -q "\"${metric}[\"{]" "$man/../lib/program/metrics/exposition.c"
+		grep -q "\"${metric}[\"{]" "$man"/../{lib/program/metrics/exposition.c,cmd/mosaik-gateway/monitor.c}
 	done <used
 }
 

@@ -489,6 +489,16 @@ program() { # LISTING
 	sees javascript TS2322
 }
 
+@test "clients: wrong types, and a finding of Oxlint" {
+	mkdir cmd/clients
+	echo 'SIZE: int = "1"' >cmd/clients/a.py
+	echo 'export const isOne = process.pid.size == 1;' >cmd/clients/a.mjs
+	run "$lint/clients"
+	[ "$status" != 77 ] || skip "$output"
+	[ "$status" = 1 ]
+	[[ $output == *'[assignment]'*eqeqeq*TS2339* ]]
+}
+
 @test "python: flake8 reads modules and scripts" {
 	command -v flake8 >/dev/null || skip "flake8 is not installed"
 	cp "$lint/../../.flake8" .

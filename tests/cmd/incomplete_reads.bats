@@ -169,6 +169,26 @@ both_are_read() { [ "$(mosaik-consume --from begin --to end --min-producers 2 s 
 	waiting '1 2 3'
 }
 
+@test "records that the reader of a socket never reads stay in the spool" {
+	spool 3
+	# Prints the status of a consumer on a socket pair, whose reader exits, or sends SIGTERM, when the first byte has arrived.
+	behind_socket() {
+		python3 - "$@" <<-'END'
+			import socket, subprocess, sys
+			ours, theirs = socket.socketpair()
+			child = subprocess.Popen(['mosaik-consume', *sys.argv[2:], 's'], stdout=theirs)
+			theirs.close()
+			ours.recv(1, socket.MSG_PEEK)
+			ours.close() if sys.argv[1] == 'exits' else child.terminate()
+			print(child.wait())
+		END
+	}
+	[ "$(behind_socket exits -c 3)" = -13 ]
+	[ "$(behind_socket exits --ack --to end)" = -13 ]
+	[ "$(behind_socket signals --ack)" = -15 ]
+	waiting '1 2 3'
+}
+
 @test "a producer that is stopped before the end of its input does not end the stream" {
 	mkfifo input
 	exec 8<>input

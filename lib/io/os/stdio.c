@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -78,6 +79,8 @@ struct output {
 	size_t pending;
 	struct blob *spare;       /* one recycled copy buffer */
 	bool is_pipe;
+	enum { NO_SOCKET, SOCKET_OPEN, SOCKET_RESET } socket;   /* reset: its peer has discarded unread data */
+	size_t unread_max;        /* bytes of ours that the peer of a socket may not have read */
 	bool is_terminal;
 	size_t shown;             /* bytes that a terminal has taken of the escaped form of the pending data */
 	bool is_file;             /* what it takes has to be synced */
@@ -263,6 +266,7 @@ struct output *output_open(uv_loop_t *loop, int fd, stdio_ready *ready, void *se
 	if (fstat(fd, &about) == 0) {
 		output->is_file = S_ISREG(about.st_mode) || S_ISBLK(about.st_mode);
 		output->is_pipe = S_ISFIFO(about.st_mode);
+		output->socket = S_ISSOCK(about.st_mode) ? SOCKET_OPEN : NO_SOCKET;
 		output->is_terminal = S_ISCHR(about.st_mode) && isatty(fd);
 	}
 	return output;
@@ -390,10 +394,37 @@ static void output_written(struct output *output, size_t size)
 	ASSERT(size == 0);
 }
 
-size_t output_unread(const struct output *output)
+static bool has_event(const struct output *output, short events)
+{
+	struct pollfd state = {.fd = output->watch.fd};
+
+	return poll(&state, 1, 0) == 1 && (state.revents & events) != 0;
+}
+
+/*
+ * For a Unix socket, SIOCOUTQ counts the memory of the writes that are not completely read, which is an upper bound. A peer
+ * that closes with unread data first sets an error and then frees that memory, so the count is valid if no error follows it.
+ */
+static size_t socket_unread(struct output *output)
+{
+	int queued = 0;
+
+	if (output->socket == SOCKET_RESET || output->unread_max == 0)
+		return output->unread_max;
+	(void)ioctl(output->watch.fd, SIOCOUTQ, &queued);
+	if (has_event(output, POLLERR))
+		output->socket = SOCKET_RESET;
+	else
+		output->unread_max = u64_min(output->unread_max, (uint64_t)queued);
+	return output->unread_max;
+}
+
+size_t output_unread(struct output *output)
 {
 	int size = 0;
 
+	if (output->socket != NO_SOCKET)
+		return socket_unread(output);
 	return output->is_pipe && ioctl(output->watch.fd, FIONREAD, &size) == 0 && size > 0 ? (size_t)size : 0;
 }
 
@@ -455,6 +486,7 @@ enum stdio_status output_flush(struct output *output)
 		}
 		if (put >= 0) {
 			output->written += output->is_file ? (uint64_t)put : 0;
+			output->unread_max += output->socket != NO_SOCKET ? (size_t)put : 0;
 			if (output->syncs_writes)
 				start_sync(output);
 			output_written(output, (size_t)put);
@@ -464,6 +496,8 @@ enum stdio_status output_flush(struct output *output)
 		}
 		if (errno == EINTR)
 			continue;
+		if (errno == ECONNRESET && output->socket != NO_SOCKET)
+			output->socket = SOCKET_RESET; /* the write has cleared the error */
 		if (errno == EPIPE || errno == ECONNRESET)
 			return STDIO_END;
 		if (errno != EAGAIN || !output->watch.poll)
@@ -529,9 +563,7 @@ void output_retract(struct output *output, size_t size)
 
 bool output_has_lost_reader(const struct output *output)
 {
-	struct pollfd state = {.fd = output->watch.fd};
-
-	return output->is_pipe && poll(&state, 1, 0) == 1 && (state.revents & POLLERR) != 0;
+	return (output->is_pipe || output->socket != NO_SOCKET) && has_event(output, POLLERR | POLLHUP);
 }
 
 bool stdio_has_lost_reader(void)

@@ -55,7 +55,8 @@ void output_put_blob(struct output *output, struct blob *blob, struct bytes data
 uint8_t *output_room(struct output *output, size_t size);
 void output_wrote(struct output *output, size_t size);
 size_t output_pending(const struct output *output);   /* bytes */
-size_t output_unread(const struct output *output);    /* bytes that a pipe took and its reader has not read; 0 for others */
+/* Bytes in a pipe that its reader has not read; for a Unix socket an upper bound, for TCP the unacknowledged ones, else 0. */
+size_t output_unread(struct output *output);
 enum stdio_status output_flush(struct output *output);   /* writes as much as possible without blocking, in large writes */
 
 /* A write to a file blocks while its disk hangs. A writer that cannot wait takes the pending bytes, and writes them in a thread. */
@@ -69,7 +70,7 @@ void output_hold_reserve(struct output *output);
 void output_release_reserve(struct output *output);
 /* After STDIO_FAILED: truncates a regular file by the last `size` bytes written, if they are still at its end. */
 void output_retract(struct output *output, size_t size);
-bool output_has_lost_reader(const struct output *output);   /* it is a pipe that no process reads any more */
+bool output_has_lost_reader(const struct output *output);   /* it is a pipe or socket that no process reads any more */
 /* Whether the reader of stdout or stderr has exited. Commands inherit both, so one that fails then may not be at fault. */
 bool stdio_has_lost_reader(void);
 

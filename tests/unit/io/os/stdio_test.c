@@ -378,6 +378,40 @@ static void a_socket_that_was_shut_one_way_still_has_a_reader(void **state)
 	close(end[1]);
 }
 
+static void write_text(struct output *output, const char *text)
+{
+	put_text(output, text);
+	assert_int_equal(output_flush(output), STDIO_OK);
+}
+
+static void bytes_in_a_socket_stay_unread_if_its_reader_closes_first(void **state)
+{
+	struct ear *ear = *state;
+
+	for (int reads_all = 0; reads_all < 2; reads_all++) {
+		int end[2];
+
+		assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, end), 0);
+		struct output *output = output_open(&ear->loop, end[1], on_ready, ear);
+
+		write_text(output, "first");
+		assert_int_equal(output_unread(output), 5);
+		expect_in_pipe(end[0], "first");
+		assert_int_equal(output_unread(output), 0);
+		write_text(output, "second");
+		assert_false(output_has_lost_reader(output));
+		if (reads_all)
+			expect_in_pipe(end[0], "second");
+		close(end[0]);
+		put_text(output, "third");
+		assert_int_equal(output_flush(output), STDIO_END);
+		assert_true(output_has_lost_reader(output));
+		assert_int_equal(output_unread(output), reads_all ? 0 : 6);
+		output_close(output);
+		close(end[1]);
+	}
+}
+
 static void a_file_has_no_reader_to_lose(void **state)
 {
 	struct ear *ear = *state;
@@ -405,6 +439,7 @@ int main(void)
 		STDIO_TEST(a_flag_that_was_set_before_stays),
 		STDIO_TEST(who_writes_nothing_hears_that_the_reader_is_gone),
 		STDIO_TEST(a_socket_that_was_shut_one_way_still_has_a_reader),
+		STDIO_TEST(bytes_in_a_socket_stay_unread_if_its_reader_closes_first),
 		STDIO_TEST(a_file_has_no_reader_to_lose),
 	};
 

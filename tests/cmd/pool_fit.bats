@@ -84,6 +84,26 @@ directory_of() { basename "$(dirname "$(grep -lx "name $1" h1/*/label)")"; }
 	[ "$(mosaik map get conf k -w "$(scaled 20)")" = v ]
 }
 
+@test "three daemons with one host name are a problem, and the store grows once they are renamed" {
+	start h1 --name clone
+	start h2 --name clone
+	start h3 --name clone
+	eventually has_voter_set 3 mosaik group status --pool
+	creates=0
+	warns() { mosaik map create "m$((++creates))" 2>&1 | grep 'same host name.*--name'; }
+	eventually warns
+	mosaik map put m1 k v
+	is_degraded() { mosaik status -j | jq -e '.problems[] | select(.problem == "same-name") | .text | contains("clone")'; }
+	eventually is_degraded
+	for host in h1 h2 h3; do
+		stop "$host"
+		start "$host"
+	done
+	eventually has_voter_set 3 mosaik map status m1
+	eventually status_lacks same-name
+	[ "$(mosaik map get m1 k -w "$(scaled 20)")" = v ]
+}
+
 @test "a replica whose host has lost the tag is a note, and rebalance moves it" {
 	three --tag eu
 	mosaik map create conf --on eu

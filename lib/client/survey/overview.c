@@ -210,6 +210,7 @@ void overview_add_node(struct overview *overview, const struct card *card)
 		.is_producer = card->streams.count > 0};
 	if (card->address_count > 0)
 		node->address = card->address[0];
+	node->has_pool = pool_note_read(card, &(struct pool_note){0});
 	node->incoming = pool_note_incoming(card);
 	for (enum pool_remark remark = 0; remark < POOL_REMARKS && node->is_daemon; remark++)
 		(void)pool_remark_read(card, remark, &node->remark[remark]);

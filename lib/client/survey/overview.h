@@ -29,7 +29,7 @@ struct overview_node {
 	char host[ENTRY_HOST_MAX + 1];      /* empty: not published */
 	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
 	struct address address; /* the first one of its card; zero: none */
-	bool is_daemon, is_replica, is_lock_server, is_producer;
+	bool is_daemon, is_replica, is_lock_server, is_producer, has_pool;
 	uint64_t skills; /* skill.h */
 	uint64_t start; /* of the version of its card */
 	uint64_t incoming; /* replicas that the pool is moving to it */

@@ -30,6 +30,7 @@ struct registry_call {
 	struct pool_answer answer; /* the last one */
 	const char *id; /* --id */
 	enum query_level level;
+	bool has_seen_twins; /* a plan has skipped a daemon for its host name */
 	msec explain_at; /* MSEC_NEVER: done */
 	struct placement_progress *moves; /* NULL unless it is a rebalance */
 };
@@ -109,6 +110,7 @@ static int read_verdict(struct registry_call *call)
 		return remote_outcome(call->remote, error);
 	if (pool_answer_decode(fact.bytes, &call->answer) != OK)
 		return remote_malformed();
+	call->has_seen_twins |= call->answer.census.daemons[OBSTACLE_NAME] > 0;
 	if (call->id && call->answer.verdict == POOL_FOUND)
 		placement_select(&call->common, call->id, &call->answer);
 	pool_call_on_answer(&call->pool, remote_now(call->remote), &call->answer);
@@ -250,9 +252,13 @@ int placement_ensure(const struct common *common, const struct pool_spec *spec, 
 	const struct pool_record *record = &call->answer.record[0];
 
 	if (status == EXIT_YES && call->pool.progress.change != PROGRESS_UNSENT && request.spec.replicas == 0 &&
-		record->spec.replicas == 1)
+		record->spec.replicas == 1) {
 		inform("%s '%s' has one replica, on %s, because the pool has fewer than three hosts", spec->kind, spec->name,
 			record->host[0].name);
+		if (call->has_seen_twins)
+			warn("daemons with the same host name count as one host; give each host its own name, "
+			     "or each daemon its own --name, and restart them in turn");
+	}
 	return await_store(call, status);
 }
 

@@ -17,6 +17,7 @@
 #include "core/base/checksum.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
+#include "io/os/host.h"
 #include "core/base/table.h"
 #include "core/wire/json_scan.h"
 #include "program/values/field.h"
@@ -499,9 +500,14 @@ static bool read_object(struct collection_input *input, struct bytes record, str
 
 	if (values_read_object(&input->shape, record, part, &input->object, problem) != OK)
 		return false;
-	return input->object.text.size == 0 || (values_members_check(input->kind, members, problem) &&
-		(input->has_keys ||
-			values_state_read(input->kind, members->value[MEMBER_STATE], &input->state, &input->state_text, problem) == OK));
+	if (input->object.text.size == 0)
+		return true;
+	if (!values_members_check(input->kind, members, problem))
+		return false;
+	return input->has_keys ||
+		(values_state_read(input->kind, members->value[MEMBER_STATE], &input->state, &input->state_text, problem) == OK &&
+			(members->value[MEMBER_READY_AT].size == 0 ||
+				values_state_delay(members->value[MEMBER_READY_AT], host_wall(), &input->state, problem) == OK));
 }
 
 static enum feed_status read_json(struct collection_input *input, struct bytes record, struct buffer part[PARTS])

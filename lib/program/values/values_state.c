@@ -226,3 +226,20 @@ enum error values_state_read(enum collection_kind kind, struct bytes json, struc
 	}
 	return is_valid && complete_record(out, buffer_bytes(text), problem) ? OK : ERROR_BAD_TEXT;
 }
+
+enum error values_state_delay(struct bytes ready_at, msec wall, struct entry_state *state, char problem[VALUES_PROBLEM_SIZE])
+{
+	uint64_t time;
+
+	if (ready_at.size == 0 || text_is(ready_at, "null"))
+		return OK;
+	if (!text_number(ready_at, LEASE_TTL_MAX, &time)) {
+		snprintf(problem, VALUES_PROBLEM_SIZE, "\"ready_at\" must be null, or a time in milliseconds since 1970");
+		return ERROR_BAD_TEXT;
+	}
+	if ((msec)time > wall && state->phase == ENTRY_PLAIN && !job_record_is_set(&state->record)) {
+		state->phase = ENTRY_DELAYED;
+		state->left = time - (uint64_t)wall;
+	}
+	return OK;
+}

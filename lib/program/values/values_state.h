@@ -28,5 +28,11 @@ void values_state_add(const struct collection_shape *shape, const struct entry_s
  */
 MUST_CHECK enum error values_state_read(enum collection_kind kind, struct bytes json, struct entry_state *out,
 	struct buffer *text, char problem[VALUES_PROBLEM_SIZE]);
+/*
+ * `ls` and `get` print "ready_at" in place of that member. Delays a job without a state until that time, which may be empty or
+ * null. wall: msec since 1970. ERROR_BAD_TEXT: it is no time; `problem` has the reason.
+ */
+MUST_CHECK enum error values_state_delay(struct bytes ready_at, msec wall, struct entry_state *state,
+	char problem[VALUES_PROBLEM_SIZE]);
 
 #endif

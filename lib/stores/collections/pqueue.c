@@ -228,13 +228,20 @@ enum queue_room pqueue_room(const struct call *call)
 	return count == self->capacity ? QUEUE_IS_FULL : QUEUE_IS_OVERFULL;
 }
 
+/* Returns the first rank from `rank` on whose job does not repeat, or `end`. Only its key can remove a schedule. */
+static uint64_t skip_schedules(const struct collection *self, uint64_t rank, uint64_t end)
+{
+	while (rank < end && self->plans.entries.root != NULL && schedule_repeats(self, tree_entry_key(pqueue_at(self, rank))))
+		rank++;
+	return rank;
+}
+
 enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const struct pqueue_job_state *state,
 	struct tree_entry **out)
 {
 	struct collection *self = call->self;
 	enum queue_room room = pqueue_room(call);
 	struct buffer place = {0};
-	bool is_lowest;
 
 	*out = NULL;
 	if (room == QUEUE_HAS_ROOM || tree_get(&self->tree, parts->part[PART_KEY]) != NULL) {
@@ -242,12 +249,13 @@ enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const 
 		return *out != NULL ? PUSHED_OVER : PUSHED_NEW;
 	}
 	order_key(self, parts, &place);
-	is_lowest = tree_rank(&self->order, buffer_bytes(&place)) == 0;
+	uint64_t rank = tree_rank(&self->order, buffer_bytes(&place)), victim = skip_schedules(self, 0, rank);
+
 	buffer_fini(&place);
-	if (is_lowest || room == QUEUE_IS_OVERFULL)
+	if (victim == rank || room == QUEUE_IS_OVERFULL)
 		return PUSHED_NOT;
 	self->evictions += call->is_gated;
-	*out = pqueue_take(call, tree_entry_key(pqueue_at(self, 0)));
+	*out = pqueue_take(call, tree_entry_key(pqueue_at(self, victim)));
 	tree_entry_drop(put(call, parts, state));
 	return PUSHED_NEW;
 }
@@ -464,7 +472,7 @@ static void remove_many(struct call *call)
 static void remove_range(struct call *call)
 {
 	struct pqueue_range range;
-	uint64_t from, to, count = tree_count(&call->self->tree);
+	uint64_t from, to, removed = 0, count = tree_count(&call->self->tree);
 	struct parts low, high;
 
 	pqueue_range_read(&call->in, &range);
@@ -476,13 +484,14 @@ static void remove_range(struct call *call)
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &low) || !call_accepts(call, &high))
 		return;
 	pqueue_range_ranks(call->self, &range, &from, &to);
-	if (count > 0 && from == 0 && to == count && call->self->done.entries.root == NULL) {
+	if (count > 0 && from == 0 && to == count && call->self->done.entries.root == NULL &&
+		call->self->plans.entries.root == NULL) {
 		call_clear(call);
 		return;
 	}
-	for (uint64_t i = from; i < to; i++)
+	for (; (from = skip_schedules(call->self, from, to)) < to; to--, removed++)
 		tree_entry_drop(pqueue_take(call, tree_entry_key(pqueue_at(call->self, from))));
-	call_outcome(call, to > from ? OUTCOME_DONE : OUTCOME_NOTHING, to - from);
+	call_outcome(call, removed > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, removed);
 }
 
 static void take_end(struct call *call, bool highest)

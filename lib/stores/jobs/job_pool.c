@@ -648,11 +648,21 @@ void job_set_result(struct job_slot *slot, struct bytes result)
 	buffer_assign(&slot->result, result);
 }
 
+/* The command's status and verdict only reflect the signal that stopped it, but its text may show where it hung. */
+static struct work_failure timeout_failure(const struct work_failure *stopped)
+{
+	struct work_failure failure = WORK_FAILURE(JOB_TIMEOUT_STATUS);
+
+	if (stopped != NULL)
+		failure.error = stopped->error;
+	return failure;
+}
+
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how,
 	const struct work_failure *failure)
 {
 	bool counts = how == JOB_EXIT_TIMEOUT || (how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING);
-	const struct work_failure cause = how == JOB_EXIT_FAILURE ? *failure : WORK_FAILURE(JOB_TIMEOUT_STATUS);
+	const struct work_failure cause = how == JOB_EXIT_FAILURE ? *failure : timeout_failure(failure);
 	const struct work_failure of_each = batch_failure(cause, job_batch_count(slot));
 	const msec ack_at = job_pool_exchanges(pool) && job_pool_count(pool, JOB_CLAIMING, JOB_CLAIMING) > 0 ? now + ACK_LINGER
 													     : 0;

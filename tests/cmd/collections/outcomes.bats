@@ -172,6 +172,43 @@ keep() { serve "$@" && mosaik pqueue edit jobs --keep-done 1h -w "$(scaled 20)";
 	[ "$(mosaik pqueue result jobs tick)" = y ]
 }
 
+@test "rm-range and --evict spare a schedule that is due" {
+	serve --capacity 3
+	mosaik pqueue push jobs 1 tick x --every 24h --at 2200-01-01Z -w "$(scaled 20)"
+	mosaik pqueue push jobs 1 tick x
+	printf '3,a,x\n5,b,x\n' | mosaik pqueue load jobs --format csv
+	run -1 mosaik pqueue push jobs 2 low x --evict
+	mosaik pqueue push jobs 4 c x --evict
+	[ "$(mosaik pqueue ls jobs -o key | xargs)" = 'tick c b' ]
+	mosaik pqueue rm-range jobs ..
+	[ "$(mosaik pqueue ls jobs -o key) $(member tick every_ms)" = 'tick 86400000' ]
+}
+
+@test "a list of delayed jobs loads with their delays" {
+	serve
+	mosaik pqueue push jobs 1 late x --delay 10h -w "$(scaled 20)"
+	ready_at=$(member late ready_at)
+	mosaik pqueue ls jobs --delayed -j >listed
+	echo '{"priority":1,"key":"past","value":"x","state":"delayed","ready_at":1000}' >>listed
+	mosaik pqueue clear jobs
+	mosaik pqueue load jobs <listed
+	[ "$(member late state) $(member past state)" = 'delayed ready' ]
+	(($(member late ready_at) > ready_at - 60000 && $(member late ready_at) < ready_at + 3600000))
+	run -65 mosaik pqueue load jobs <<<'{"priority":1,"key":"k","value":"x","ready_at":"noon"}'
+}
+
+@test "a job that has timed out keeps its stderr" {
+	serve --attempts 1
+	mosaik pqueue push jobs 1 slow x -w "$(scaled 20)"
+	# The job may time out before its shell has printed anything.
+	times_out() {
+		mosaik pqueue retry jobs --all
+		mosaik pqueue work jobs -q -c 1 --keep-stderr --job-timeout 300ms -- sh -c 'echo stuck >&2; exec tail -f /dev/null'
+		[[ "$(member slow status) $(member slow last_error)" = '124 stuck'* ]]
+	}
+	eventually times_out
+}
+
 @test "schedules that have failed in a batch run alone, even if a period is too short for the halving" {
 	keep --backoff 1h
 	for key in a b c d; do

@@ -65,6 +65,20 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* command.* archived'; }
 	[[ "$output" == *$'put\tnew\tthree' ]]
 }
 
+@test "a watch of a map gets a reset if a recovery has lost a change that it reported" {
+	replicas map conf a b c -- --data %NAME
+	eventually has_stored "$(mosaik-map put conf kept 1 --print-version)" a mosaik-map --lan recover conf
+	crash a
+	version=$(mosaik-map put conf lost 1 -w "$(scaled 20)" --print-version)
+	cursor=$(mosaik-map watch conf --from "$version" -c 1 -o cursor -w "$(scaled 20)")
+	lost b c
+	mosaik-map --lan recover conf --from-survivors --data a
+	replica map conf a --data a
+	has_passed() { (($(mosaik-map put conf new 1 -w "$(scaled 20)" --print-version) > version + 1)); }
+	eventually has_passed
+	[ "$(mosaik-map watch conf --from "$cursor" -c 1 -o op -w "$(scaled 20)")" = reset ]
+}
+
 @test "the majority comes back after all, and has more: the recovered one gives way, keeps an archive and says so" {
 	members a b c -- --data %NAME
 	mosaik-group propose g one

@@ -181,3 +181,16 @@ has_features_of_0_8_and_waits() { # DIRECTORY
 	run -76 mosaik-node end-upgrade
 	[[ $output == *"of map 'm' is down"*"Nothing was changed"* ]]
 }
+
+@test "restore --all fills an empty store before the end of the upgrade, and spares one with entries" {
+	sample 5
+	daemon closed
+	mosaik-backup save saved m
+	mosaik-map put m k later
+	run -65 mosaik-backup restore saved --all
+	[ "$(mosaik-map get m k)" = later ]
+	mosaik-map clear m
+	mosaik-backup restore saved --all
+	[ "$(mosaik-map get m k)" = kept ]
+	eventually reminds_of 9
+}

@@ -451,6 +451,29 @@ static void the_client_reports_an_unknown_outcome_only_after_a_lost_commit(void 
 	}
 }
 
+static void the_client_commits_plainly_only_if_the_group_refuses_to_fill(void **)
+{
+	for (int is_older = 0; is_older < 2; is_older++) {
+		struct scene *scene = open_maps();
+		struct backup_restore restore;
+
+		start(scene, &restore);
+		backup_restore_keep_entries(&restore);
+		while (restore.step != RESTORE_STEP_COMMIT)
+			deliver(scene, &restore, OK);
+		if (is_older)
+			backup_restore_reply(&restore, 0, &(struct restore_reply){.reason = ERROR_OLDER_MEMBER});
+		assert_int_equal(restore.step, RESTORE_STEP_COMMIT);
+		while (restore.step != RESTORE_STEP_FINISHED)
+			deliver(scene, &restore, OK);
+		assert_int_equal(restore.effect, is_older ? RESTORE_REPLACED : RESTORE_UNCHANGED);
+		ASK(&scene->target, map_get, T(is_older ? "a" : "z"));
+		assert_value(&scene->target, is_older ? "saved" : "old");
+		backup_restore_fini(&restore);
+		close_scene(scene);
+	}
+}
+
 static void a_large_content_that_is_replaced_is_freed_in_steps(void **state)
 {
 	(void)state;
@@ -483,6 +506,7 @@ static void a_large_content_that_is_replaced_is_freed_in_steps(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_client_commits_plainly_only_if_the_group_refuses_to_fill),
 		cmocka_unit_test(a_large_content_that_is_replaced_is_freed_in_steps),
 		cmocka_unit_test(the_content_changes_only_at_the_commit_and_leaves_no_trace),
 		cmocka_unit_test(filling_never_erases_an_entry),

@@ -7,7 +7,7 @@
 #
 # A block without prompts is meant for pasting: all of it is typed, or after a line that ends in "prints:" has to appear.
 # In what has to appear, "..." stands for anything, with the digits before it. 192.0.2.10 is the host a; its part is played
-# by an address of this host. A typed mosaik-code-... stands for the newest code on the screens.
+# by an address of this host. In a command, mosaik-code-... is replaced with the newest code on the screens.
 # A command may last until another terminal does its part: only the next line for the same terminal waits for it.
 
 mark_ready=$'\036' mark_more=$'\035'     # prompts that no program prints

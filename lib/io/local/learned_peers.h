@@ -1,8 +1,8 @@
 /*
  * learned_peers.h - the addresses at which a daemon last saw the other daemons of its pool.
  *
- * The file has one address token on each line. It is a cache: a line that cannot be read is skipped. The peer ids only tell the
- * entries apart. Whoever dials an entry must accept any key, because a host that was reinstalled has a new one.
+ * The file has one address token on each line. It is a cache: a line that cannot be read is skipped. The peer ids only
+ * distinguish the entries. A node that dials an entry must accept any key, because a reinstalled host has a new one.
  */
 #ifndef LOCAL_LEARNED_PEERS_H
 #define LOCAL_LEARNED_PEERS_H

@@ -363,7 +363,7 @@ static bool has_said_goodbye(const struct catalog *catalog, uint64_t key)
 	return entry != NULL && entry->is_goodbye && member_roster_key_of(&entry->card.peer) == key;
 }
 
-/* L8. A reserved key stands for no single member. */
+/* L8. A reserved key does not identify a single member. */
 static void forget_departed(struct crew *crew)
 {
 	const struct catalog *catalog = crew->producer->streams->catalog;

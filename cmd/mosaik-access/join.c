@@ -59,7 +59,7 @@ static bool is_complete(struct bytes text, bool is_terminal)
 
 	if (!text_ends_with(text, "\n"))
 		return false;
-	if (code_has_prefix(text))
+	if (code_has_mark(text))
 		return join_code_is_complete(text) || (is_terminal && text_ends_with(text, "\n\n"));
 	bool is_valid = invitation_parse(text, &invitation) == NULL;
 
@@ -345,7 +345,8 @@ static void check_operands(const struct access_settings *settings, char **operan
 	const char *obstacle = host_config_user()->obstacle;
 
 	for (char **word = operand; *word; word++) {
-		if (strstr(*word, INVITATION_PREFIX) || strstr(*word, CODE_PREFIX) || word > operand) {
+		if (strstr(*word, INVITATION_PREFIX) || strstr(*word, CODE_PREFIX) || strstr(*word, CODE_SUFFIX) ||
+			word > operand) {
 			options_hide(*word);
 			usage_error(
 				"give the invitation or code on stdin, where others cannot see it; the operand is a new file");
@@ -382,7 +383,7 @@ int join_run(const struct access_settings *settings, char **operand)
 		usage_error("with an invitation, 'join' needs the path of a new network file or --service; it was not used");
 	if (is_for_user && join_code_is_complete(text))
 		join_files_of_user(&join.files);
-	if (is_for_user || code_has_prefix(text)) {
+	if (is_for_user || code_has_mark(text)) {
 		join_code_run(&join.files, text);
 	} else {
 		parse_invitation(text, &join.invitation);

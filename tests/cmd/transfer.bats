@@ -143,6 +143,8 @@ finish_transfer() {
 	share fresh -- mosaik produce --share </dev/null
 	refused() { run -65 --separate-stderr fresh -- mosaik "${@:2}" && [[ $stderr == *'error[code]'*"$1"* ]]; }
 	refused 'its end is missing' consume "${code:0:70}"
+	refused 'its start is missing' consume "${code:3}"
+	refused 'its start is missing' produce "${code:12:40}" "${code:52}"
 	refused mistyped consume "${code:0:20}$(tr A-Za-z0-9_- B-Za-z0-9_A- <<<"${code:20:30}")${code:50}"
 	refused "give it to 'mosaik consume'" produce "$code"
 	run -0 fresh -- mosaik consume "${code:0:40}" "${code:40}"
@@ -192,7 +194,8 @@ finish_transfer() {
 	secret=$(cut -c 17-60 <<<"$code" | basenc -d --base64url | head -c 32 | od -An -v -tx1 | tr -d ' \n')
 	(umask 077 && echo "$code" >code)
 	for line in "$code" "consume s $code" "consume -n $code s" "consume --network-file $code s" 'consume --network-file code s' \
-		"consume -p $code s" "consume -t $code s" "produce $code more" "consume ${code}x"; do
+		"consume -p $code s" "consume -t $code s" "produce $code more" "consume ${code}x" "${code:3}" "consume ${code:3}" "consume ${code:6}" \
+		"consume -p ${code:3} s" "consume -t ${code:3} s" "map get ${code:3} k"; do
 		# shellcheck disable=SC2086  # several words
 		run ! mosaik $line
 		echo "$output" >>errors

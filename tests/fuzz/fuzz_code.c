@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	for (enum code_use use = CODE_JOIN; use <= CODE_PRODUCE; use++) {
 		if (code_parse(input, use, &code) == NULL) {
-			ASSERT(code_has_prefix(input));
+			ASSERT(code_has_mark(input));
 			check_round_trip(&code);
 		}
 	}

@@ -37,6 +37,11 @@ static const char *unwrap(struct bytes text, struct buffer *word)
 	return NULL;
 }
 
+static bool has_suffix(struct bytes word)
+{
+	return word.size > 0 && memmem(word.data, word.size, CODE_SUFFIX, strlen(CODE_SUFFIX)) != NULL;
+}
+
 static const char *parse_body(struct bytes body, enum code_use use, struct code *out)
 {
 	static const char *const other_use[] = {
@@ -69,7 +74,8 @@ static const char *parse_word(struct bytes word, enum code_use use, struct code 
 	if (word.size == 0)
 		return "the input is empty";
 	if (!text_skip(&word, CODE_PREFIX))
-		return "it does not start with " CODE_PREFIX;
+		return has_suffix(word) ? "its start is missing; copy all of it, from " CODE_PREFIX
+					: "it does not start with " CODE_PREFIX;
 	struct bytes digits = text_span(&word, ALPHABET);
 	if (word.size > 0)
 		return "it has a character other than a letter, a digit, - and _; remove any quotation marks and punctuation";
@@ -78,9 +84,12 @@ static const char *parse_word(struct bytes word, enum code_use use, struct code 
 	size = ADDRESSES_OFFSET + ((size_t)body[1] << 8 | body[2]) + CHECKSUM_SIZE;
 	if (size >= BODY_MAX)
 		return MISTYPED;
-	size_t expected = (size * 4 + 2) / 3;
+	size_t expected = (size * 4 + 2) / 3 + strlen(CODE_SUFFIX);
 	if (digits.size != expected)
 		return digits.size < expected ? cut : "it is too long; remove any text after it";
+	if (!text_ends_with(digits, CODE_SUFFIX))
+		return MISTYPED;
+	digits.size -= strlen(CODE_SUFFIX);
 	const char *problem = base64url_decode(digits, body, &size) ? parse_body(bytes_of(body, size), use, out) : MISTYPED;
 	memory_wipe(body, sizeof body);
 	return problem;
@@ -104,16 +113,18 @@ void code_format(const struct code *code, struct buffer *out)
 	memcpy(body + size, checksum.byte, CHECKSUM_SIZE);
 	buffer_append(out, bytes_of_text(CODE_PREFIX));
 	base64url_encode(out, bytes_of(body, size + CHECKSUM_SIZE));
+	buffer_append(out, bytes_of_text(CODE_SUFFIX));
 	memory_wipe(body, sizeof body);
 }
 
-bool code_has_prefix(struct bytes text)
+bool code_has_mark(struct bytes text)
 {
 	struct buffer word = {0};
-	bool has_prefix = !unwrap(text, &word) && text_starts_with(buffer_bytes(&word), CODE_PREFIX);
+	bool has_mark = !unwrap(text, &word) &&
+		(text_starts_with(buffer_bytes(&word), CODE_PREFIX) || has_suffix(buffer_bytes(&word)));
 
 	buffer_fini_secret(&word);
-	return has_prefix;
+	return has_mark;
 }
 
 bool code_is_incomplete(struct bytes text)

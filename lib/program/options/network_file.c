@@ -84,7 +84,7 @@ static const char *parse_secret(const char *path, struct bytes line, char *name,
 {
 	if (line.size == 0)
 		return "it is empty";
-	if (code_has_prefix(line))
+	if (code_has_mark(line))
 		return "it contains a code, not a secret; 'mosaik access join FILE' writes the secret of a code";
 	memcpy(name, line.data, line.size);
 	if (strlen(name) < line.size)

@@ -583,7 +583,7 @@ struct id options_id(const char *kind, const char *name)
 
 	if (*name == '\0')
 		usage_error("the name of a %s is empty", kind);
-	if (code_has_prefix(bytes_of_text(name)))
+	if (code_has_mark(bytes_of_text(name)))
 		usage_error("a code is not the name of a %s; it is the only operand of consume or produce, or the input of access join", kind);
 	if (strlen(name) > ENTRY_NAME_MAX && options_has_word("tag stream", kind))
 		usage_error("the name of a %s has at most %d bytes, not %zu; use its id, which 'mosaik-catalog id %s NAME' prints",

@@ -90,16 +90,33 @@ static void write_time(char out[STAMP_SIZE])
 		out[0] = '\0';
 }
 
-/* A message may quote an argument, and a code may have been pasted in the place of any. */
+static bool is_code_character(char c)
+{
+	return isalnum((unsigned char)c) || c == '-' || c == '_';
+}
+
+/* Replaces the text from `start` to `end` with an ellipsis, if that fits. Returns what follows it. */
+static char *elide(char *start, char *end)
+{
+	return end - start < 3 ? end : memmove(mempcpy(start, "...", 3), end, strlen(end) + 1);
+}
+
+/* A message may quote an argument, and a code, or one end of it, may have been pasted in the place of any. */
 static void hide_codes(char *line)
 {
 	for (char *at = line; (at = strstr(at, CODE_PREFIX)) != NULL;) {
 		char *end = at += strlen(CODE_PREFIX);
 
-		while (isalnum((unsigned char)*end) || *end == '-' || *end == '_')
+		while (is_code_character(*end))
 			end++;
-		if (end - at >= 3)
-			memmove(mempcpy(at, "...", 3), end, strlen(end) + 1);
+		at = elide(at, end);
+	}
+	for (char *at = line; (at = strstr(at, CODE_SUFFIX)) != NULL;) {
+		char *start = at;
+
+		while (start > line && is_code_character(start[-1]))
+			start--;
+		at = elide(start, at) + strlen(CODE_SUFFIX);
 	}
 }
 

@@ -20,7 +20,7 @@ static constexpr size_t CODE_FILE_MAX = 16384; /* bytes of a code with its line 
 /* The path may be a code that was given in place of its file, so it is checked before any message shows it. */
 static void refuse_code_as_path(const char *option, const char *path)
 {
-	if (path && code_has_prefix(bytes_of_text(path)))
+	if (path && code_has_mark(bytes_of_text(path)))
 		usage_error("%s takes a file, not a code; save the code in a private file, and use --into-code-file", option);
 }
 

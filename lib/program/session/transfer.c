@@ -86,16 +86,23 @@ static void create_network(struct transfer *transfer, struct common *common, con
 	key_entropy(common->network.byte, ID_SIZE);
 }
 
-static bool has_code(const struct transfer_line *line)
+static bool has_code(const struct transfer_line *line, const struct common *common)
 {
-	const char *operand = line->first < line->argc ? line->argv[line->first] : "";
+	struct buffer text = {0};
 
-	return (strcmp(operand, "-") == 0 && line->first == line->argc - 1) || code_has_prefix(bytes_of_text(operand));
+	if (line->first == line->argc - 1 && strcmp(line->argv[line->first], "-") == 0)
+		return true;
+	for (int i = line->first; i < line->argc && (i == line->first || i < line->argc - common->behind); i++)
+		buffer_append(&text, bytes_of_text(line->argv[i]));
+	bool has_mark = code_has_mark(buffer_bytes(&text));
+
+	buffer_fini_secret(&text);
+	return has_mark;
 }
 
 int transfer_read_operands(struct transfer *transfer, struct common *common, const struct transfer_line *line)
 {
-	if (!transfer->shares && !has_code(line))
+	if (!transfer->shares && !has_code(line, common))
 		return line->first;
 	options_allow_only(line->command, common, TRANSFER_OPTIONS, transfer->shares ? "with --share" : "with a code");
 	if (common->behind > 0 && transfer->shares)

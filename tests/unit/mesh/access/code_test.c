@@ -16,7 +16,7 @@ static void assert_read(struct bytes text, const struct code *expected)
 {
 	struct code read;
 
-	assert_true(code_has_prefix(text));
+	assert_true(code_has_mark(text));
 	assert_null(code_parse(text, expected->use, &read));
 	assert_true(id_equal(&read.secret, &expected->secret));
 	assert_string_equal(read.addresses, expected->addresses);
@@ -65,6 +65,10 @@ static void every_mistyped_character_and_every_cut_is_refused(void **)
 		assert_refused(bytes_of(text.data, i), sample.use, "its end is missing");
 		assert_true(code_is_incomplete(bytes_of(text.data, i)));
 	}
+	for (size_t i = 1; i <= text.size - strlen(CODE_SUFFIX); i++) {
+		assert_true(code_has_mark(bytes_of(text.data + i, text.size - i)));
+		assert_refused(bytes_of(text.data + i, text.size - i), sample.use, "its start is missing");
+	}
 	assert_false(code_is_incomplete(buffer_bytes(&text)));
 	buffer_append(&text, bytes_of_text("\nRegards"));
 	assert_refused(buffer_bytes(&text), sample.use, "text after it");
@@ -111,6 +115,7 @@ static void assert_forgery_refused(uint8_t use, const char *addresses, const cha
 	buffer_append(&body, bytes_of(checksum.byte, 4));
 	buffer_append(&text, bytes_of_text(CODE_PREFIX));
 	base64url_encode(&text, buffer_bytes(&body));
+	buffer_append(&text, bytes_of_text(CODE_SUFFIX));
 	assert_refused(buffer_bytes(&text), CODE_JOIN, cause);
 	buffer_fini(&body);
 	buffer_fini(&text);

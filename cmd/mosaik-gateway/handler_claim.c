@@ -39,12 +39,13 @@ static void start(struct task *task)
 	struct claim_task *claim = task->state;
 	const struct api_value *member = task->request.member;
 	struct retry_policy own = {.attempts = member[API_RETRY].number + 1};
+	char holder[ENTRY_HOST_MAX + 1];
 
 	if (!member[API_RETRY].name && !api_settings_read_retry(member, &own, &task->error)) {
 		task_finish(task);
 		return;
 	}
-	lease_holder_init(&claim->holder, task->runner->channels.catalog->common.host_name);
+	lease_holder_init(&claim->holder, task_holder(task, holder));
 	job_pool_init(&claim->pool,
 		&(struct job_pool_options){.shape = *task_shape(task),
 			.slots = 1,

@@ -263,6 +263,15 @@ static bool leave_local_queue(struct task *task, struct lock_task *lock)
 	return true;
 }
 
+static struct id new_owner(const struct task *task)
+{
+	struct common common = task->runner->channels.catalog->common;
+	char holder[ENTRY_HOST_MAX + 1];
+
+	common.host_name = task_holder(task, holder);
+	return lock_identity_new_owner(&common);
+}
+
 static void start(struct task *task)
 {
 	const struct common *common = &task->runner->channels.catalog->common;
@@ -272,7 +281,7 @@ static void start(struct task *task)
 
 	(void)strsep(&name, "/");
 	lock->id = lock_identity_of_lock(common, group, name ? name : "", NULL);
-	lock->owner = acquires(task) ? lock_identity_new_owner(common) : task->handle.id;
+	lock->owner = acquires(task) ? new_owner(task) : task->handle.id;
 	if (!api_request_waits(&task->request))
 		start_client(task, lock, false);
 	follow_grants(task, lock);

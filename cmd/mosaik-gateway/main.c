@@ -7,54 +7,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "core/base/encoding.h"
 #include "mesh/access/access.h"
 #include "core/base/minmax.h"
+#include "cmd/mosaik-gateway/caller.h"
 #include "cmd/mosaik-gateway/lock_peers.h"
 #include "cmd/mosaik-gateway/routes.h"
+#include "cmd/mosaik-gateway/token_file.h"
 #include "program/options/notice.h"
 #include "program/options/printed.h"
 #include "program/session/refusal.h"
-#include "io/os/file.h"
 #include "io/os/host.h"
 
 #define IDLE_SECONDS 60
 #define SPARE_CONNECTIONS 64 /* beyond the open requests, so that a further request can be refused with a reason */
 #define OTHER_FILES 96 /* descriptors of the node, of child processes, and of connections that are closing */
-#define TOKEN_FILE_MAX ((size_t)16 << 20)
 #define STOP_TIME 5000 /* msec for open requests after a signal */
 #define STOP_CHECK_INTERVAL 50 /* msec; the last byte of a response may leave without waking the loop */
 
 /* ---- starting ---- */
-
-static void read_tokens(const char *path, struct token_list *out)
-{
-	struct buffer content = {0}, text = {0};
-	int reason = file_read_path(path, TOKEN_FILE_MAX, &content);
-	struct token_fault fault;
-	const char *problem;
-	struct stat status;
-
-	if (reason == EFBIG)
-		fail(EXIT_CONFIG, "token", NULL, "token file '%s': it is larger than %zu MiB", path, TOKEN_FILE_MAX >> 20);
-	if (reason != 0)
-		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, strerror(reason));
-	if (encoding_decode(buffer_bytes(&content), &text, &problem) != OK)
-		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, problem);
-	if (!token_list_parse(buffer_bytes(&text), out, &fault) && fault.line == 0)
-		fail(EXIT_CONFIG, "token", NULL, "token file '%s': %s", path, fault.text);
-	if (fault.line > 0)
-		fail(EXIT_CONFIG, "token", NULL, "token file '%s', line %zu, word %zu: %s", path, fault.line, fault.word,
-			fault.text);
-	if (stat(path, &status) == 0 && (status.st_mode & (S_IROTH | S_IWOTH)))
-		warn("every user can %s the token file '%s'; use chmod o-rw", status.st_mode & S_IWOTH ? "change" : "read",
-			path);
-	buffer_fini_secret(&text);
-	buffer_fini_secret(&content);
-}
 
 static struct address tcp_address(const struct gateway_settings *settings)
 {
@@ -131,12 +103,21 @@ static int open_server(struct gateway *gateway, struct http_server_options *opti
 
 /* ---- running ---- */
 
+static void reload_tokens(struct gateway *gateway)
+{
+	gateway->must_reload = false;
+	gateway->has_token_fault = !token_file_reload(gateway->settings.token_path, &gateway->tokens);
+	task_runner_revoke(&gateway->runner);
+}
+
 /* Returns when the next turn is due. The channels come after the tasks, so that the writes of one turn share a log entry. */
 static msec turn(struct gateway *gateway)
 {
 	struct task_runner *runner = &gateway->runner;
 	msec due = inspections_run(gateway->inspections);
 
+	if (gateway->must_reload)
+		reload_tokens(gateway);
 	channel_pool_receive(&runner->channels);
 	task_runner_run(runner);
 	due = msec_min(due, channel_pool_tick(&runner->channels));
@@ -186,6 +167,7 @@ static int run(struct gateway *gateway, struct http_server_options *options)
 	*catalog = (struct catalog_client){.common = gateway->settings.common,
 		.retries = true,
 		.traffic = TRAFFIC_BULK,
+		.reloads = gateway->settings.token_path ? &gateway->must_reload : NULL,
 		.signalled = &gateway->signalled};
 	catalog->common.timeout = MSEC_NEVER;
 	catalog->common.has_timeout = false;
@@ -215,6 +197,7 @@ int main(int argc, char **argv)
 	struct http_server_options options = {.idle_seconds = IDLE_SECONDS,
 		.connection_memory = 2 * GATEWAY_HEAD_MAX,
 		.body_max = GATEWAY_BODY_MAX,
+		.context_size = sizeof(struct caller),
 		.on_head = routes_on_head,
 		.on_body = routes_on_body,
 		.on_done = routes_on_done,
@@ -235,9 +218,9 @@ int main(int argc, char **argv)
 		options.at = tcp_address(settings);
 	}
 	if (settings->token_path)
-		read_tokens(settings->token_path, &gateway.tokens);
+		token_file_read(settings->token_path, &gateway.tokens);
 	fit_file_limit(settings);
-	status = run(&gateway, &options);
+	status = settings->checks ? EXIT_YES : run(&gateway, &options);
 	token_list_fini(&gateway.tokens);
 	options_free(&command, settings);
 	return status;

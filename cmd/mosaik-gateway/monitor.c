@@ -78,6 +78,7 @@ void monitor_put(const struct monitor *monitor, struct monitor_gauges gauges, st
 	const char *name = "mosaik_gateway_requests_total";
 
 	put_gauge(out, "mosaik_gateway_connected", gauges.is_connected, "1 if the gateway reaches its network.");
+	put_gauge(out, "mosaik_gateway_token_fault", gauges.has_token_fault, "1 if the last reload of the tokens has failed.");
 	put_gauge(out, "mosaik_gateway_open_requests", gauges.requests, "Requests in progress.");
 	put_gauge(out, "mosaik_gateway_max_requests", gauges.requests_max, "The limit of open requests.");
 	put_head(out, name, "counter", "Completed requests by HTTP status.");
@@ -88,11 +89,14 @@ void monitor_put(const struct monitor *monitor, struct monitor_gauges gauges, st
 	put_durations(monitor, out);
 }
 
-void monitor_log(const struct http_request *request, const struct http_outcome *outcome)
+void monitor_log(const struct http_request *request, const struct http_outcome *outcome, const char *token, struct bytes keys)
 {
-	char text[LINE_SIZE];
+	char text[LINE_SIZE], client[ADDRESS_TEXT_SIZE] = "local";
 
 	snprintf(text, sizeof text, "%s %s", request->method, request->path);
-	notice("%s status=%u bytes=%" PRIu64 " ms=%" PRIu64 "%s", text, status_of(outcome), outcome->bytes, outcome->elapsed,
-		outcome->is_aborted ? " aborted" : "");
+	if (outcome->client.port != 0)
+		address_format(&outcome->client, client);
+	notice("%s status=%u bytes=%" PRIu64 " ms=%" PRIu64 " from=%s%s%s%.*s%s", text, status_of(outcome), outcome->bytes,
+		outcome->elapsed, client, *token != '\0' ? " token=" : "", token, (int)keys.size,
+		keys.size > 0 ? (const char *)keys.data : "", outcome->is_aborted ? " aborted" : "");
 }

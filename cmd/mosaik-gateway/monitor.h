@@ -19,12 +19,13 @@ struct monitor { /* zero-initialised: empty */
 
 struct monitor_gauges {
 	size_t requests, requests_max;
-	bool is_connected;
+	bool is_connected, has_token_fault;
 };
 
 void monitor_add_response(struct monitor *monitor, const struct http_outcome *outcome);
 void monitor_add_duration(struct monitor *monitor, msec duration);
 void monitor_put(const struct monitor *monitor, struct monitor_gauges gauges, struct buffer *out); /* for Prometheus */
-void monitor_log(const struct http_request *request, const struct http_outcome *outcome); /* as a notice */
+/* As a notice. token: its name; empty: none. keys: from api_keys_describe. */
+void monitor_log(const struct http_request *request, const struct http_outcome *outcome, const char *token, struct bytes keys);
 
 #endif

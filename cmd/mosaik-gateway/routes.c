@@ -4,13 +4,16 @@
 #include "cmd/mosaik-gateway/routes.h"
 
 #include "mesh/access/access.h"
-#include "program/api/api_guard.h"
+#include "program/api/api_keys.h"
 #include "program/api/api_lines.h"
 #include "program/api/api_openapi.h"
+#include "program/api/api_query.h"
+#include "cmd/mosaik-gateway/caller.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/page.h"
 
 #define READ_HEADER "Mosaik-Read"
+#define PAGE_HEADER "Mosaik-Page"
 #define HEALTH_PATH "/health"
 #define METRICS_PATH "/metrics"
 #define OPENAPI_PATH "/v1/openapi.json"
@@ -97,7 +100,10 @@ static const char *methods_of(const char *path)
 static void refuse(struct http_exchange *exchange, const struct http_request *request, const struct api_error *error)
 {
 	if (error->status == 401)
-		http_add_header(exchange, "WWW-Authenticate", "Bearer");
+		http_add_header(exchange, "WWW-Authenticate", API_BEARER_CHALLENGE);
+	/* The status page has its own form, which the browser's dialog for a password would cover. */
+	if (error->status == 401 && !http_request_header(exchange, PAGE_HEADER))
+		http_add_header(exchange, "WWW-Authenticate", API_BASIC_CHALLENGE);
 	if (error->status == 405)
 		http_add_header(exchange, "Allow", methods_of(request->path));
 	task_refuse(exchange, error, is_post(request) ? API_NOT_APPLIED : API_READS_ONLY);
@@ -107,10 +113,8 @@ static bool check_route(const struct http_request *request, bool is_verb, struct
 {
 	if (!is_post(request) && !is_get(request))
 		return api_fail(error, 405, "route", "this path allows only %s", methods_of(request->path));
-	if (request->query.count > (api_request_takes_priority(request->path) ? 1 : 0) ||
-		(request->query.count > 0 && strcmp(request->query.name, "priority") != 0))
-		return api_fail(error, 400, "route",
-			"a URL must have no query, except ?priority= of add.raw; operands and options belong in the body");
+	if (request->query.count > 0 && !is_post(request))
+		return api_query_refuse(error);
 	return is_verb || is_document(request->path) || inspections_serve(request->path) ||
 		api_fail(error, 400, "route",
 			"use POST /v1/KIND/NAME/VERB, or GET /v1/status, /v1/graph, /v1/locks, "
@@ -132,29 +136,6 @@ static bool check_limits(const struct gateway *gateway, const struct http_reques
 	return !gateway->runner.is_stopping || api_fail(error, 503, "stopping", "the gateway is stopping");
 }
 
-static size_t count_open(const struct gateway *gateway)
-{
-	return http_server_exchanges(gateway->server) + gateway->runner.lingering;
-}
-
-static bool check_capacity(const struct gateway *gateway, struct api_error *error)
-{
-	size_t most = gateway->settings.requests_max;
-
-	return count_open(gateway) < most ||
-		api_fail(error, 503, "busy", "the gateway has reached its limit of %zu open requests (--max-requests)", most);
-}
-
-/* Requests that wait must leave room for the renewals, releases and writes that they wait for. */
-static bool check_waiting(const struct gateway *gateway, const struct api_request *request, struct api_error *error)
-{
-	size_t most = gateway->settings.requests_max - gateway->settings.requests_max / 4;
-
-	return !api_request_waits(request) || count_open(gateway) <= most ||
-		api_fail(error, 503, "busy", "watches and waits are refused beyond %zu open requests (3/4 of --max-requests)",
-			most);
-}
-
 static bool check_media(const struct http_exchange *exchange, const struct http_request *request, const struct api_route *route,
 	struct api_error *error)
 {
@@ -168,8 +149,11 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 	const struct access_target target = channel_target(request->kind, request->name);
 	const struct access *access = node_access(gateway->catalog.node);
 	const struct api_need need = api_request_need(request);
+	const struct token_grant *grant = token_list_find_hash(&gateway->tokens, &request->token);
 	char permission[PERMISSION_TEXT_SIZE];
 
+	if (grant && !api_guard_permits(grant, request, &target, error))
+		return false;
 	if (request->writes && gateway->settings.read_only)
 		return api_fail(error, 403, "not-allowed", "the gateway runs with --read-only");
 	if (api_request_manages(request) && !gateway->settings.allows_create)
@@ -182,21 +166,16 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 
 static bool check_token_of_verb(const struct token_grant *grant, const char *path, struct api_error *error)
 {
-	char permission[PERMISSION_TEXT_SIZE];
 	struct api_request request;
 
 	if (!api_request_read_path(path, &request, error))
 		return false;
 	const struct access_target target = channel_target(request.kind, request.name);
-	const struct api_need need = api_request_need(&request);
 
-	if (token_grants(grant, need.verb, &target) || token_grants(grant, need.other, &target))
-		return true;
-	permission_format(need.verb, &target, permission);
-	return api_fail(error, 403, "not-allowed", "the token lacks %s", permission);
+	return api_guard_permits(grant, &request, &target, error);
 }
 
-/* grant: NULL if the gateway has no tokens. Every token may read the OpenAPI document. */
+/* grant: from caller_identify. Every token may read the OpenAPI document. */
 static bool check_token(const struct token_grant *grant, const struct http_request *request, bool is_verb,
 	struct api_error *error)
 {
@@ -229,7 +208,8 @@ static void answer_document(struct gateway *gateway, struct http_exchange *excha
 
 	if (is_metrics)
 		monitor_put(&gateway->runner.monitor,
-			(struct monitor_gauges){.requests = count_open(gateway),
+			(struct monitor_gauges){.requests = caller_count_all(gateway),
+				.has_token_fault = gateway->has_token_fault,
 				.requests_max = gateway->settings.requests_max,
 				.is_connected = channel_pool_check(&gateway->runner.channels) == NULL},
 			&text);
@@ -243,11 +223,7 @@ static void answer_document(struct gateway *gateway, struct http_exchange *excha
 void routes_on_head(void *self, struct http_exchange *exchange, const struct http_request *request)
 {
 	struct gateway *gateway = self;
-	const struct api_caller caller = {.posts = is_post(request),
-		.host = request->head.host,
-		.origin = http_request_header(exchange, "Origin"),
-		.authorization = http_request_header(exchange, "Authorization")};
-	bool is_verb = caller.posts || read_request(exchange, request) != NULL;
+	bool is_verb = is_post(request) || read_request(exchange, request) != NULL;
 	bool is_immediate = !is_verb && is_document(request->path);
 	const struct token_grant *grant;
 	struct api_error error;
@@ -264,32 +240,46 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 		http_respond(exchange, 200, file.content_type, file.content);
 	} else if (is_health_check(request)) {
 		answer_health(gateway, exchange, request);
-	} else if (!api_guard_admits(&gateway->tokens, &caller, &grant, &error) || !check_route(request, is_verb, &error) ||
+	} else if (!caller_identify(gateway, exchange, request, &grant, &error) || !check_route(request, is_verb, &error) ||
 		!check_token(grant, request, is_verb, &error) || !check_limits(gateway, request, &error) ||
-		(!is_immediate && !check_capacity(gateway, &error))) {
+		(!is_immediate && !caller_enter(gateway, request, &error))) {
 		refuse(exchange, request, &error);
 	} else if (is_immediate) {
 		answer_document(gateway, exchange, request->path);
 	}
 }
 
+/* *out needs api_request_fini, also if this returns false. */
+static bool read_verb(const struct gateway *gateway, struct http_exchange *exchange, const struct http_request *request,
+	struct api_request *out, struct api_error *error)
+{
+	const char *read = read_request(exchange, request);
+	struct caller *caller = request->context;
+
+	if (!api_request_read(request->path, read ? bytes_of_text(read) : request->body, out, error))
+		return false;
+	out->token = caller->token;
+	if (gateway->settings.logs_requests)
+		api_keys_describe(out, &caller->keys);
+	return (!read || !out->writes || api_fail(error, 405, "route", "this verb writes, so it needs POST")) &&
+		api_query_read(&request->query, caller_headers(exchange), &gateway->tokens, out, error) &&
+		check_media(exchange, request, out->route, error) && check_permission(gateway, out, error) &&
+		(!api_request_waits(out) || caller_may_wait(gateway, caller, error));
+}
+
 void routes_on_body(void *self, struct http_exchange *exchange, const struct http_request *request)
 {
 	struct gateway *gateway = self;
 	bool wants_json = api_framing_wants_json(request->path, http_request_header(exchange, "Accept"));
-	const char *read = read_request(exchange, request);
+	struct id signature = {{0}};
 	struct api_request parsed;
 	struct api_error error;
 
-	if (!check_limits(gateway, request, &error)) {
+	if (!check_limits(gateway, request, &error) || !caller_confirm(gateway, exchange, request, &signature, &error)) {
 		refuse(exchange, request, &error);
-	} else if (is_get(request) && !read) {
+	} else if (is_get(request) && !read_request(exchange, request)) {
 		inspections_add(gateway->inspections, request->path, wants_json, exchange);
-	} else if (api_request_read(request->path, read ? bytes_of_text(read) : request->body, &parsed, &error) &&
-		(!read || !parsed.writes || api_fail(&error, 405, "route", "this verb writes, so it needs POST")) &&
-		(request->query.count == 0 || api_request_read_priority(request->query.value, &parsed, &error)) &&
-		check_media(exchange, request, parsed.route, &error) && check_permission(gateway, &parsed, &error) &&
-		check_waiting(gateway, &parsed, &error)) {
+	} else if (read_verb(gateway, exchange, request, &parsed, &error)) {
 		if (wants_json)
 			api_request_select_json(&parsed);
 		task_runner_add(&gateway->runner, exchange, &parsed,
@@ -303,10 +293,12 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 void routes_on_done(void *self, const struct http_request *request, const struct http_outcome *outcome)
 {
 	struct gateway *gateway = self;
+	struct caller *caller = request->context;
 
-	if (is_health_check(request))
-		return;
-	monitor_add_response(&gateway->runner.monitor, outcome);
-	if (gateway->settings.logs_requests)
-		monitor_log(request, outcome);
+	if (!is_health_check(request)) {
+		monitor_add_response(&gateway->runner.monitor, outcome);
+		if (gateway->settings.logs_requests)
+			monitor_log(request, outcome, caller->label, buffer_bytes(&caller->keys));
+	}
+	caller_leave(gateway, caller);
 }

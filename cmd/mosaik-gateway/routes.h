@@ -15,6 +15,9 @@
 struct gateway {
 	struct gateway_settings settings;
 	struct token_list tokens; /* empty: none is required */
+	bool must_reload; /* after SIGHUP */
+	bool has_token_fault; /* the last reload has failed */
+	size_t unverified; /* requests whose signed body has not arrived */
 	struct catalog_client catalog;
 	struct task_runner runner;
 	struct inspections *inspections;

@@ -11,7 +11,8 @@ static const struct option_row rows[] = {
 	{0, "listen", OPTION_TEXT, FIELD(listen, const char *), "ADDR", NULL,
 		"serve on [HOST:]PORT, or on a socket path with a /"},
 	{0, "token-file", OPTION_TEXT, FIELD(token_path, const char *), "FILE", NULL,
-		"require the bearer token in FILE; needed for TCP"},
+		"require a token from FILE; SIGHUP reloads it"},
+	{0, "check", OPTION_FLAG, FIELD(checks, bool), NULL, NULL, "check the token file, and exit"},
 	{0, "read-only", OPTION_FLAG, FIELD(read_only, bool), NULL, NULL, "refuse writes, claims and locks"},
 	{0, "allow-create", OPTION_FLAG, FIELD(allows_create, bool), NULL, NULL, "let callers create, edit and destroy stores"},
 	{0, "plaintext", OPTION_FLAG, FIELD(plaintext, bool), NULL, NULL, "allow an address other than loopback, without TLS"},
@@ -23,6 +24,7 @@ static const struct option_row rows[] = {
 
 static const struct option_modes modes[] = {
 	{"allow-create", .not_with = "read-only key"},
+	{"check", .only_with = "token-file"},
 	{.options = NULL},
 };
 

@@ -12,7 +12,7 @@ struct gateway_settings {
 	const char *token_path; /* NULL: no token */
 	struct texts keys;
 	uint64_t requests_max;
-	bool read_only, allows_create, plaintext, logs_requests;
+	bool read_only, allows_create, plaintext, logs_requests, checks;
 };
 
 extern const struct gateway_settings settings_defaults;

@@ -13,6 +13,7 @@
 #include "program/client/placement.h"
 #include "program/formats/json_put.h"
 #include "cmd/mosaik-gateway/channel_error.h"
+#include "mesh/discovery/card.h"
 #include "mesh/discovery/group_name.h"
 
 #define SEARCH_INTERVAL 500 /* msec */
@@ -34,6 +35,28 @@ msec task_waits_until(const struct task *task)
 const struct collection_shape *task_shape(const struct task *task)
 {
 	return &task->user.channel->shape;
+}
+
+/* NULL: the gateway has no tokens, or this one was revoked. */
+static const struct token_grant *grant_of(const struct task *task)
+{
+	return token_list_find_hash(task->runner->tokens, &task->request.token);
+}
+
+const char *task_holder(const struct task *task, char room[ENTRY_HOST_MAX + 1])
+{
+	const struct common *common = &task->runner->channels.catalog->common;
+	const struct token_grant *grant = grant_of(task);
+	char own[ENTRY_HOST_MAX + 1];
+
+	if (!grant || grant->name[0] == '\0')
+		return common->host_name;
+	const char *host = session_host_name(common, own);
+
+	if (!host || snprintf(room, ENTRY_HOST_MAX + 1, "%s@%s", grant->name, host) > ENTRY_HOST_MAX ||
+		!card_is_name(bytes_of_text(room)))
+		memcpy(room, grant->name, sizeof grant->name);
+	return room;
 }
 
 void task_wake_at(struct task *task, msec at)
@@ -141,6 +164,8 @@ void task_respond(struct task *task)
 {
 	if (!task->exchange)
 		return;
+	if (task->error.status == 401 && !http_has_begun(task->exchange))
+		http_add_header(task->exchange, "WWW-Authenticate", API_BEARER_CHALLENGE);
 	if (!api_request_waits(&task->request))
 		monitor_add_duration(&task->runner->monitor, task_now(task) - task->received_at);
 	if (task->error.status == 0 && !task->request.writes && !http_has_chunks(task->exchange) &&
@@ -162,6 +187,7 @@ void task_respond(struct task *task)
 	}
 	task->exchange = NULL;
 	task->runner->lingering++;
+	token_load_add(&task->runner->load, &task->request.token);
 }
 
 void task_finish(struct task *task)
@@ -275,14 +301,11 @@ static void await_registry(struct task *task)
 
 /* ---- failures ---- */
 
-/* The token is looked up again only here, which keeps that cost out of requests that succeed. */
 static void suggest_store(struct task *task)
 {
-	const struct api_caller caller = {.host = "localhost",
-		.authorization = http_request_header(task->exchange, "Authorization")};
-	const struct token_grant *grant;
+	const struct token_grant *grant = grant_of(task);
 
-	if (api_guard_admits(task->runner->tokens, &caller, &grant, &(struct api_error){0}))
+	if (grant || task->runner->tokens->count == 0)
 		channel_error_suggest(task->user.channel, grant, &task->error);
 }
 
@@ -329,8 +352,20 @@ static bool explain_stop(struct task *task)
 	return api_fail(&task->error, 503, "stopping", "the gateway is stopping");
 }
 
+/* The gateway has tokens. */
+static bool check_token(const struct task *task, struct api_error *error)
+{
+	const struct access_target target = channel_target(task->request.kind, task->request.name);
+	const struct token_grant *grant = grant_of(task);
+
+	return grant ? api_guard_permits(grant, &task->request, &target, error)
+		     : api_fail(error, 401, "token", "the token was revoked");
+}
+
 bool task_is_unwanted(struct task *task)
 {
+	if (task->is_revoked && !check_token(task, &task->error))
+		return true;
 	if (task->runner->is_stopping && api_request_waits(&task->request))
 		return !explain_stop(task);
 	if (!task->exchange || http_is_abandoned(task->exchange))
@@ -507,6 +542,8 @@ void task_runner_add(struct task_runner *runner, struct http_exchange *exchange,
 static void free_task(struct task *task)
 {
 	task->runner->lingering -= task->exchange == NULL;
+	if (!task->exchange)
+		token_load_remove(&task->runner->load, &task->request.token);
 	free_state(task);
 	task_pass_turn(task);
 	channel_leave(&task->user);
@@ -603,6 +640,23 @@ msec task_runner_deadline(const struct task_runner *runner)
 	const struct heap_node *first = heap_first(&runner->timers);
 
 	return first ? (msec)first->key : MSEC_NEVER;
+}
+
+/* A read has nothing to undo. A claim or a lock may have, so its handler ends it. */
+void task_runner_revoke(struct task_runner *runner)
+{
+	LIST_EACH_OF (struct task, task, place, &runner->tasks) {
+		struct api_error error = {.status = 0};
+
+		if (!task->exchange || check_token(task, &error))
+			continue;
+		task->is_revoked = true;
+		task_wake_at(task, 0);
+		if (!task->request.writes) {
+			task->error = error;
+			task_finish(task);
+		}
+	}
 }
 
 void task_runner_stop(struct task_runner *runner)

@@ -10,6 +10,7 @@
 #include "program/api/api_handle.h"
 #include "cmd/mosaik-gateway/channel.h"
 #include "cmd/mosaik-gateway/monitor.h"
+#include "cmd/mosaik-gateway/token_load.h"
 #include "mesh/access/token_list.h"
 
 struct task;
@@ -23,6 +24,7 @@ struct task_runner {
 	bool is_stopping;
 	struct list tasks;
 	size_t lingering; /* tasks that have outlived their response; they still count as open requests */
+	struct token_load load; /* of open requests, including those tasks */
 	struct heap timers;
 	struct id_table turns; /* the task that has each turn */
 	struct queue publishers; /* idle ones, for handler_append.c */
@@ -60,6 +62,7 @@ struct task {
 	bool shows_version; /* `position` is the version of the store, for a header of the response */
 	uint64_t position; /* of the last answer */
 	bool reads_snapshot; /* so it needs a channel of its own; task_reconnect follows a change */
+	bool is_revoked; /* a reload has removed its token or its permission */
 	struct api_error error;
 	enum api_effect effect;
 	struct list place, queue;
@@ -72,6 +75,8 @@ void task_runner_add(struct task_runner *runner, struct http_exchange *exchange,
 	const struct task_handler *handler);
 void task_runner_run(struct task_runner *runner);
 msec task_runner_deadline(const struct task_runner *runner);
+/* After a reload: ends the reads, watches and waits that their token does not allow. Other writes run to their end. */
+void task_runner_revoke(struct task_runner *runner);
 void task_runner_stop(struct task_runner *runner); /* ends waits and watches; other requests run to their end */
 void task_runner_fini(struct task_runner *runner); /* fails the remaining tasks */
 /* Ends an exchange that has no task. */
@@ -80,6 +85,8 @@ void task_refuse(struct http_exchange *exchange, const struct api_error *error, 
 msec task_now(const struct task *task);
 msec task_waits_until(const struct task *task); /* the end of the request's `wait` */
 const struct collection_shape *task_shape(const struct task *task);
+/* Returns NAME@HOST in `room` if the caller's token has a name. Otherwise --name, which may be NULL. */
+const char *task_holder(const struct task *task, char room[ENTRY_HOST_MAX + 1]);
 void task_wake_at(struct task *task, msec at); /* for the next step only; the earliest time counts. 0: at once */
 void task_extend(struct task *task); /* the timeout starts again */
 void task_reconnect(struct task *task); /* takes a new channel; `start` follows again */
@@ -94,7 +101,7 @@ void task_propose(struct task *task);
 bool task_take_turn(struct task *task, struct bytes key);
 void task_pass_turn(struct task *task);
 
-/* Returns whether the caller has gone, or waits while the gateway is stopping, and then sets task.error. */
+/* Returns whether the caller has gone, is revoked, or waits while the gateway is stopping, and then sets task.error. */
 bool task_is_unwanted(struct task *task);
 /* Sets task.error. reason: of a call. ERROR_CANCELLED: the time is up or the channel has failed, and it had no effect. */
 void task_explain(struct task *task, enum error reason);

@@ -166,9 +166,9 @@ load gateway
 }
 
 @test "every route needs its permission of a token, which is checked before the body" {
-	daemon 'map m'
+	daemon 'map m' 'stream s --keep 1G' 'pqueue s'
 	(umask 077 && python3 -B "$BATS_TEST_DIRNAME/gateway_tokens.py" file >tokens)
-	ready mosaik-gateway --listen 127.0.0.1:0 --token-file tokens >url
+	ready mosaik-gateway --listen 127.0.0.1:0 --token-file tokens -W "$(scaled 30)" >url
 	GATEWAY=$(<url) python3 -B "$BATS_TEST_DIRNAME/gateway_tokens.py"
 	printf 'abcdefgh%024d read:map/m\nabcdefgh%024d %032d\n' 1 2 3 >tokens
 	run -78 mosaik-gateway --listen 127.0.0.1:0 --token-file tokens

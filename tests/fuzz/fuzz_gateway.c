@@ -5,8 +5,10 @@
  */
 #include "program/api/api_guard.h"
 #include "program/api/api_handle.h"
+#include "program/api/api_keys.h"
 #include "program/api/api_lines.h"
 #include "program/api/api_operands.h"
+#include "program/api/api_query.h"
 #include "stores/values/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -88,6 +90,37 @@ static void check_guard(const char *field)
 		check_refusal(&error);
 }
 
+static const char *find_header(const void *field, const char *name)
+{
+	return strlen(name) % 2 ? field : NULL;
+}
+
+/* A body that is stored with its headers must be JSON. */
+static void check_query(const char *path, const char *field)
+{
+	static const char *const names[] = {"priority", "headers"};
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+		const struct http_query query = {1, {{names[i], field}}};
+		struct buffer parsed = {0}, keys = {0};
+		struct api_request request;
+		struct api_error error;
+
+		if (api_request_read(path, bytes_of_text(field), &request, &error)) {
+			api_keys_describe(&request, &keys);
+			ASSERT(keys.size < API_KEYS_TEXT_MAX + 3 * API_KEY_TEXT_MAX);
+			if (api_query_read(&query, (struct api_headers){find_header, field}, &(struct token_list){0}, &request, &error))
+				ASSERT(i == 0 ||
+					document_read(buffer_bytes(&request.object), DOCUMENT_AS_GIVEN, &parsed, &(struct document_fault){0}));
+			else
+				check_refusal(&error);
+		}
+		api_request_fini(&request);
+		buffer_fini(&parsed);
+		buffer_fini(&keys);
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const uint8_t *end = size > 1 ? memchr(data + 1, '\n', size - 1) : NULL;
@@ -108,8 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		!encode(&request, (enum type)(data[0] % TYPES), &out, &error))
 		check_refusal(&error);
 	(void)api_framing_wants_json(path, field);
-	if (api_request_takes_priority(path) && !api_request_read_priority(field, &request, &error))
-		check_refusal(&error);
+	check_query(path, field);
 	if (!api_lines_check_type(field, data[0] % 2, bytes_of(data, size), &error))
 		check_refusal(&error);
 	check_guard(field);

@@ -22,6 +22,7 @@
 #include "core/base/minmax.h"
 #include "io/runtime/http_gzip.h"
 #include "io/runtime/http_socket.h"
+#include "io/udp/sockaddr.h"
 
 #define DISPLACED_MAX 16u /* connections that are shut down and not closed yet */
 #define UNSENT_MAX ((size_t)1 << 20) /* bytes of one exchange */
@@ -66,6 +67,8 @@ struct http_exchange {
 	bool has_failed; /* see http_outcome.is_aborted */
 	struct http_request request;
 	struct buffer body;
+	bool keeps_sent_body;
+	struct buffer compressed; /* with keeps_sent_body and gzip */
 	struct http_gzip *gzip; /* while a compressed body arrives; it is charged to body_bytes */
 	size_t received; /* bytes of the body, including discarded ones */
 	size_t charged; /* to body_bytes. The owner keeps what it has parsed, so this lasts as long as the exchange */
@@ -116,6 +119,7 @@ static void free_exchange(struct http_exchange *exchange)
 	exchange->server->accepted -= exchange->is_accepted;
 	exchange->server->body_bytes -= exchange->charged;
 	buffer_fini(&exchange->body);
+	buffer_fini(&exchange->compressed);
 	buffer_fini(&exchange->headers);
 	drop_output(exchange);
 	memory_free(exchange);
@@ -147,6 +151,11 @@ static void resume(struct http_exchange *exchange)
 const char *http_request_header(const struct http_exchange *exchange, const char *name)
 {
 	return MHD_lookup_connection_value(exchange->connection->handle, MHD_HEADER_KIND, name);
+}
+
+void http_keep_sent_body(struct http_exchange *exchange)
+{
+	exchange->keeps_sent_body = true;
 }
 
 void http_watch(struct http_exchange *exchange, void (*wake)(void *owner), void *owner)
@@ -306,7 +315,9 @@ static enum MHD_Result add_argument(void *self, enum MHD_ValueKind kind, const c
 	struct http_query *query = self;
 
 	(void)kind;
-	*query = (struct http_query){query->count + 1, name, value ? value : ""};
+	if (query->count < HTTP_ARGUMENTS_MAX)
+		query->argument[query->count] = (struct http_argument){name, value ? value : ""};
+	query->count++;
 	return MHD_YES;
 }
 
@@ -336,11 +347,11 @@ static enum MHD_Result receive_head(struct http_exchange *exchange)
 	return size > 0 || head->coding || head->fault ? queue_response(exchange) : MHD_YES;
 }
 
-/* Returns false if the body exceeds a limit. */
-static bool keep_content(struct http_exchange *exchange, struct bytes content)
+/* Appends to one of the exchange's two forms of the body. Returns false if that exceeds a limit. */
+static bool keep_content(struct http_exchange *exchange, struct bytes content, struct buffer *body)
 {
 	struct http_server *server = exchange->server;
-	size_t size = exchange->body.size + content.size;
+	size_t size = body->size + content.size;
 
 	if (exchange->request.excess == HTTP_BODY_TOO_LARGE || size > server->options.body_max)
 		exchange->request.excess = HTTP_BODY_TOO_LARGE;
@@ -348,7 +359,7 @@ static bool keep_content(struct http_exchange *exchange, struct bytes content)
 		exchange->request.excess = HTTP_BUFFERS_FULL;
 	if (exchange->request.excess != HTTP_WITHIN_LIMITS)
 		return false;
-	buffer_append(&exchange->body, content);
+	buffer_append(body, content);
 	exchange->charged += content.size;
 	server->body_bytes += content.size;
 	return true;
@@ -358,13 +369,15 @@ static void inflate_part(struct http_exchange *exchange, struct bytes part)
 {
 	struct bytes content;
 
+	if (exchange->keeps_sent_body && !keep_content(exchange, part, &exchange->compressed))
+		return;
 	if (!exchange->gzip) {
 		exchange->gzip = http_gzip_new();
 		exchange->server->body_bytes += HTTP_GZIP_MEMORY;
 	}
 	do
 		content = http_gzip_next(exchange->gzip, &part);
-	while (content.size > 0 && keep_content(exchange, content));
+	while (content.size > 0 && keep_content(exchange, content, &exchange->body));
 }
 
 /* libmicrohttpd cannot respond in the middle of a body. */
@@ -378,7 +391,7 @@ static enum MHD_Result receive_body(struct http_exchange *exchange, struct bytes
 	if (exchange->request.excess == HTTP_WITHIN_LIMITS && exchange->request.head.is_gzip)
 		inflate_part(exchange, part);
 	else
-		(void)keep_content(exchange, part);
+		(void)keep_content(exchange, part, &exchange->body);
 	return exchange->received / DISCARDED_BODIES > most ? MHD_NO : MHD_YES;
 }
 
@@ -407,11 +420,11 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 	if (!exchange || exchange->phase != HTTP_PENDING)
 		schedule(server);
 	if (!exchange) {
-		*state = exchange = memory_new(sizeof *exchange);
+		*state = exchange = memory_new(sizeof *exchange + server->options.context_size);
 		*exchange = (struct http_exchange){.server = server,
 			.has_chunks = strcmp(version, MHD_HTTP_VERSION_1_0) != 0,
 			.began_at = uv_now(server->options.loop),
-			.request = {.method = method, .path = path}};
+			.request = {.method = method, .path = path, .context = exchange + 1}};
 		exchange->connection = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 		exchange->connection->exchange = exchange;
 		return exchange->connection->is_displaced ? MHD_NO : receive_head(exchange);
@@ -424,11 +437,13 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 		exchange->phase = HTTP_PENDING;
 		exchange->polled_until = uv_now(server->options.loop) + POLL_TIME;
 		exchange->request.body = buffer_bytes(&exchange->body);
+		exchange->request.sent_body = buffer_bytes(exchange->request.head.is_gzip ? &exchange->compressed : &exchange->body);
 		exchange->request.is_damaged = exchange->request.head.is_gzip &&
 			!(exchange->gzip && http_gzip_is_complete(exchange->gzip));
 		drop_gzip(exchange);
 		server->options.on_body(server->options.self, exchange, &exchange->request);
-		exchange->request.body = bytes_of(NULL, 0);
+		exchange->request.body = exchange->request.sent_body = bytes_of(NULL, 0);
+		buffer_fini(&exchange->compressed);
 		buffer_fini(&exchange->body);
 	}
 	if (http_has_begun(exchange))
@@ -441,6 +456,12 @@ static void report_outcome(const struct http_server *server, const struct http_e
 {
 	struct http_outcome outcome = {.elapsed = uv_now(server->options.loop) - exchange->began_at};
 
+	if (!server->options.path) {
+		const void *client =
+			MHD_get_connection_info(exchange->connection->handle, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+
+		sockaddr_to_address(client, &outcome.client);
+	}
 	if (http_has_begun(exchange) && !exchange->is_unheard) {
 		outcome.is_aborted = exchange->has_failed;
 		outcome.status = exchange->status;

@@ -14,6 +14,7 @@
 
 #define HTTP_BUFFERED_MAX ((size_t)256 << 20) /* bytes in the request bodies of all exchanges; the same for unsent output */
 #define HTTP_HELD_MAX ((size_t)64 << 20) /* bytes of one response, for http_hold */
+#define HTTP_ARGUMENTS_MAX 2
 
 struct uv_loop_s;
 struct http_server;
@@ -23,7 +24,9 @@ enum http_excess { HTTP_WITHIN_LIMITS, HTTP_BODY_TOO_LARGE, HTTP_BUFFERS_FULL };
 
 struct http_query {
 	size_t count; /* of its arguments */
-	const char *name, *value; /* of the last one; not percent-decoded */
+	struct http_argument {
+		const char *name, *value; /* not percent-decoded */
+	} argument[HTTP_ARGUMENTS_MAX]; /* the first ones */
 };
 
 struct http_request { /* borrowed during a callback */
@@ -34,6 +37,8 @@ struct http_request { /* borrowed during a callback */
 	size_t head_size; /* bytes of the request line and the header fields */
 	enum http_excess excess; /* the body is discarded unless it is within the limits */
 	struct bytes body; /* inflated; empty in on_head */
+	struct bytes sent_body; /* not inflated. With gzip, it is empty unless on_head has called http_keep_sent_body */
+	void *context; /* context_size bytes for the owner, which start zeroed and last from on_head to on_done */
 	bool is_damaged; /* the body is not valid gzip, although its head declares that */
 };
 
@@ -41,6 +46,7 @@ struct http_outcome {
 	unsigned status; /* 0: the client left before the response began */
 	uint64_t bytes; /* of the response's body */
 	uint64_t elapsed; /* msec since the head arrived */
+	struct address client; /* port 0: the server has a Unix socket */
 	bool is_aborted; /* by http_abort, while the client was still there */
 };
 
@@ -52,6 +58,7 @@ struct http_server_options {
 	unsigned idle_seconds; /* a client that neither sends nor reads what is due for this long is disconnected */
 	size_t connection_memory; /* bytes, which must hold the head of a request */
 	size_t body_max; /* bytes, both as it is sent and inflated */
+	size_t context_size; /* bytes */
 	/* Called before the body is read. Unless it ends the exchange, that is accepted, and on_body follows. */
 	void (*on_head)(void *self, struct http_exchange *exchange, const struct http_request *request);
 	void (*on_body)(void *self, struct http_exchange *exchange, const struct http_request *request);
@@ -69,6 +76,7 @@ size_t http_server_exchanges(const struct http_server *server); /* accepted ones
 void http_server_flush(struct http_server *server);
 
 const char *http_request_header(const struct http_exchange *exchange, const char *name); /* only in callbacks; NULL: absent */
+void http_keep_sent_body(struct http_exchange *exchange);
 /* Until http_end, `wake` is called when the client has gone, and when all output was sent. It must not use the exchange. */
 void http_watch(struct http_exchange *exchange, void (*wake)(void *owner), void *owner);
 bool http_is_abandoned(const struct http_exchange *exchange); /* the client has closed at least its sending side */

@@ -569,7 +569,7 @@ static void open_loop(struct runtime *runtime)
 	for (int i = 0; i < RUNTIME_SIGNALS; i++) {
 		uv_signal_init(&runtime->loop, &runtime->signal[i]);
 		runtime->signal[i].data = runtime;
-		if (number[i] != SIGHUP || !is_ignored(SIGHUP))
+		if (number[i] != SIGHUP || runtime->options.stays_on_hangup || !is_ignored(SIGHUP))
 			uv_signal_start(&runtime->signal[i], on_signal, number[i]);
 	}
 	signal(SIGPIPE, SIG_IGN);   /* a write fails with EPIPE instead; a program that must die of SIGPIPE calls runtime_die_of */

@@ -28,7 +28,7 @@ struct program {
 	/*
 	 * Called for the first SIGINT, SIGTERM or SIGHUP (a second one ends the process), for SIGUSR1, and for
 	 * SIGPIPE as runtime_mind_reader describes. If SIGHUP was ignored when the program started, as under nohup,
-	 * it stays ignored.
+	 * it stays ignored, except with stays_on_hangup.
 	 */
 	void (*signal)(void *self, int signal_number);
 };

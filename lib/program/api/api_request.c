@@ -109,17 +109,11 @@ bool api_request_read_path(const char *path, struct api_request *request, struct
 		read_name(bytes_of(first + 1, (size_t)(last - first - 1)), request, error);
 }
 
-bool api_request_takes_priority(const char *path)
+bool api_request_decode(struct bytes encoded, struct buffer *out)
 {
-	return text_ends_with(stem_of(path), "/" API_ADD_RAW);
-}
-
-bool api_request_read_priority(const char *encoded, struct api_request *request, struct api_error *error)
-{
-	for (struct bytes rest = bytes_of_text(encoded); rest.size > 0;)
-		if (!take_decoded(&rest, buffer_extend(&request->priority, 1)))
-			return api_fail(error, 400, "route", "a %% in the query must be followed by two hexadecimal digits");
-	request->member[API_PRIORITY].json = buffer_bytes(&request->priority);
+	while (encoded.size > 0)
+		if (!take_decoded(&encoded, buffer_extend(out, 1)))
+			return false;
 	return true;
 }
 

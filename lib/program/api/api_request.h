@@ -26,6 +26,7 @@ struct api_request {
 	enum api_answer answer;
 	enum api_framing framing;
 	const struct api_route *route;
+	struct id token; /* the hash of the caller's; zero: the gateway has none */
 	struct buffer object; /* the body */
 	struct buffer priority; /* from the query */
 	struct api_value member[API_MEMBERS];
@@ -43,8 +44,7 @@ struct api_need {
 bool api_request_read_path(const char *path, struct api_request *request, struct api_error *error);
 /* path: percent-encoded. An empty body means {}. *out needs api_request_fini, also if this returns false. */
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error);
-bool api_request_takes_priority(const char *path); /* as its query */
-bool api_request_read_priority(const char *encoded, struct api_request *request, struct api_error *error);
+bool api_request_decode(struct bytes encoded, struct buffer *out); /* appends; false: a % lacks its two digits */
 void api_request_select_json(struct api_request *request); /* sets `framing`; no effect on a watch */
 void api_request_fini(struct api_request *request);
 

@@ -367,6 +367,8 @@ static void on_signal(void *self, int number)
 
 	if (number == SIGUSR1)
 		session_stats(&client->session);
+	else if (number == SIGHUP && client->reloads)
+		*client->reloads = true;
 	else if (client->signalled)
 		*client->signalled = number;
 	else
@@ -389,6 +391,7 @@ void catalog_client_open(struct catalog_client *client)
 			.identity = client->joining.identity,
 			.data = client->joining.data,
 			.record_max = client->joining.record_max,
+			.stays_on_hangup = client->reloads != NULL,
 			.shares = client->traffic != TRAFFIC_BULK,
 			.brief = client->traffic == TRAFFIC_BRIEF});
 	client->runtime = client->session.runtime;

@@ -39,6 +39,7 @@ struct catalog_client {
 	bool lists_peers;       /* if no node responds, the error message lists the peers of -p */
 	const char *named_by;   /* the source of those peers, if not -p; may be NULL */
 	int *signalled;         /* if not NULL, INT, TERM and HUP are stored here and do not cancel the client */
+	bool *reloads;          /* if not NULL, HUP only sets this */
 	bool supervises;        /* the caller waits for a command to end, so the loop runs even after a cancellation */
 	struct catalog_joining joining; /* zero: the node does not join */
 

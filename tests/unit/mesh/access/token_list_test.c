@@ -36,6 +36,59 @@ static void a_token_has_the_permissions_of_its_line(void **state)
 	token_list_fini(&list);
 }
 
+static void add_allows_neither_reads_nor_writes(void **state)
+{
+	const struct access_target hooks = {"stream", "hooks"}, jobs = {"pqueue", "hooks"};
+	struct token_fault fault;
+	struct token_list list;
+
+	(void)state;
+	assert_true(token_list_parse(bytes_of_text(ONE " add:stream/h* name=ci\n" TWO " name=ci all"), &list, &fault));
+	const struct token_grant *one = token_list_find(&list, bytes_of_text(ONE));
+
+	assert_string_equal(one->name, "ci");
+	assert_true(token_grants_add(one, &hooks));
+	assert_false(token_grants_add(one, &jobs));
+	assert_false(token_grants(one, ACCESS_WRITE, &hooks) || token_grants(one, ACCESS_READ, &hooks));
+	token_list_fini(&list);
+}
+
+static void a_secret_is_no_bearer_token(void **state)
+{
+	const struct id hash = id_hash(bytes_of_text(ONE));
+	struct token_fault fault;
+	struct token_list list;
+
+	(void)state;
+	assert_true(token_list_parse(bytes_of_text(ONE " hmac=X-Signature add:pqueue/jobs"), &list, &fault));
+	assert_null(token_list_find(&list, bytes_of_text(ONE)));
+	assert_string_equal(token_list_find_hash(&list, &hash)->header, "X-Signature");
+	token_list_fini(&list);
+}
+
+/* The example in GitHub's "Validating webhook deliveries". */
+static void the_signature_of_github_is_accepted(void **state)
+{
+#define DIGITS "757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e1"
+	static const char *const wrong[] = {"", "sha256=", "sha256=" DIGITS, "sha256=" DIGITS "6", "sha256=" DIGITS "700",
+		"sha1=" DIGITS "7", DIGITS "x"};
+	const struct bytes body = bytes_of_text("Hello, World!");
+	struct token_grant grant = {.header = "X-Hub-Signature-256"};
+	char text[ID_TEXT_SIZE];
+	struct id signature;
+
+	(void)state;
+	buffer_append(&grant.secret, bytes_of_text("It's a Secret to Everybody"));
+	assert_true(token_has_signed(&grant, body, bytes_of_text("sha256=" DIGITS "7"), &signature));
+	id_format(&signature, text);
+	assert_string_equal(text, DIGITS "7");
+	assert_true(token_has_signed(&grant, body, bytes_of_text(DIGITS "7 "), &signature));
+	assert_false(token_has_signed(&grant, bytes_of_text("Hello, World?"), bytes_of_text(DIGITS "7"), &signature));
+	for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
+		assert_false(token_has_signed(&grant, body, bytes_of_text(wrong[i]), &signature));
+	buffer_fini(&grant.secret);
+}
+
 static void a_fault_names_its_line_and_word(void **state)
 {
 	static const struct {
@@ -63,6 +116,23 @@ static void a_fault_names_its_line_and_word(void **state)
 		{ONE " read:map/conf" TWO " all\n", "line feed", 1, 3},
 		{ONE " work:pqueue/jobs", "only to streams", 1, 2},
 		{ONE "\n\twrite:stream/a-name-that-is-long-enough\n", "same line", 2, 1},
+		{"//" ONE " all", "first two", 1, 1},
+		{ONE " metrics\n--" TWO " all", "first two", 2, 1},
+		{ONE " # read:map/conf", "needs a permission", 1, 2},
+		{ONE " name=ops", "needs a permission", 1, 3},
+		{ONE " all name=" TWO, "one name", 1, 3},
+		{ONE " all name=a name=b", "one name", 1, 4},
+		{ONE " all name=", "one name", 1, 3},
+		{ONE " add:map/conf", "only to the kinds", 1, 2},
+		{ONE " add:stream/s" TWO " all", "line feed", 1, 3},
+		{ONE " hmac=X: add:stream/s", "one header", 1, 2},
+		{ONE " hmac=X", "exactly one", 1, 3},
+		{ONE " hmac=X write:stream/s", "exactly one", 1, 4},
+		{ONE " hmac=X add:stream/s*", "exactly one", 1, 4},
+		{ONE " hmac=X add:vec/s", "exactly one", 1, 4},
+		{ONE " hmac=X add:stream/s add:stream/t", "exactly one", 1, 5},
+		{ONE " hmac=X add:stream/s metrics", "exactly one", 1, 5},
+		{ONE " hmac=X add:stream/s\n" ONE " all", "same token", 2, 1},
 	};
 	struct token_fault fault;
 	struct token_list list;
@@ -81,6 +151,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_token_has_the_permissions_of_its_line),
+		cmocka_unit_test(add_allows_neither_reads_nor_writes),
+		cmocka_unit_test(a_secret_is_no_bearer_token),
+		cmocka_unit_test(the_signature_of_github_is_accepted),
 		cmocka_unit_test(a_fault_names_its_line_and_word),
 	};
 

@@ -153,8 +153,8 @@ static void report_fact(const struct consume_program *program, const struct cons
 			stream);
 	else if (notice->kind == CONSUME_MODE_CONFLICT)
 		report("usage", NULL,
-			"stream '%s' has this consumer group with another filter or order: give the same --prefix, --where, "
-			"--ordered and --order-by, use another group, or run '%s'",
+			"stream '%s' has this consumer group with another filter or order, or for a stage: give the same "
+			"--prefix, --where, --ordered, --order-by and --into, use another group, or run '%s'",
 			stream,
 			id_is_zero(&fact->replica) ? "mosaik produce --data DIR --delete-group GROUP STREAM"
 						   : "mosaik stream delete-group STREAM GROUP");

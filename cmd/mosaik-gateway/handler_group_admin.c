@@ -164,6 +164,8 @@ static const struct {
 		"the stream keeps only unfinished records, so its first group would delete those before 'from'; "
 		"omit it, or run 'mosaik stream trim'"},
 	[ADMIN_FULL] = {409, "full", "the stream has no room for another consumer group; delete one"},
+	[ADMIN_FOLLOWS_MARK] = {400, "offset",
+		"the consumer group of a stage follows the mark in its target; move that with 'mosaik stream reset-mark'"},
 	[ADMIN_STILL_RUNNING] = {504, "deadline", "the consumer group is on hold, but some of its records still run"},
 	[ADMIN_RESUMED] = {409, "mismatch", "the consumer group was resumed during the wait, so records may run"},
 };

@@ -121,7 +121,7 @@ static void refuse(struct task *task, const struct stream_lease_answer *answer)
 		api_fail(&task->error, 404, "no-group",
 			"the stream keeps unfinished records, so only create-group can create '%s'", group);
 	else if (verdict == STREAM_LEASE_CONFLICT)
-		api_fail(&task->error, 409, "mismatch", "consumer group '%s' has another filter or order; omit them to join it",
+		api_fail(&task->error, 409, "mismatch", "consumer group '%s' belongs to a stage, or has another filter or order; omit those to join it",
 			group);
 	else if (verdict == STREAM_LEASE_MISSED)
 		api_fail(&task->error, 410, "missed", "records since 'from' may have been deleted; 'begin' accepts that");

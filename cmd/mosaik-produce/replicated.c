@@ -452,7 +452,7 @@ static void open_forwarder(struct publication *self, msec now)
 	options.origin = blob_bytes(self->origin);
 	key_entropy(&options.random, sizeof options.random);
 	if (settings->as) {
-		options.mark = (struct stream_mark){bytes_of_text(settings->as), settings->after_mark};
+		options.mark = (struct stream_mark){bytes_of_text(settings->as), .number = settings->after_mark};
 		options.number_field = bytes_of_text(settings->number_by);
 	}
 	if (settings->data) {

@@ -39,6 +39,7 @@ static const struct option_row rows[] = {
 		"select JSON records, as mosaik-consume does"},
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "keep order by FIELD"},
 	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "run all records in order"},
+	{0, "into", OPTION_TEXT, FIELD(into, const char *), "TARGET", NULL, "create the group of a stage into TARGET"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
 	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing one with other limits"},
@@ -80,7 +81,7 @@ static const struct stream_row subcommands[] = {
 			 "or a time (2026-01-31T12:00:00+01:00, @SECONDS)."},
 		verbs_rewind, 3, 3},
 	{{"create-group", "STREAM GROUP", "create a consumer group",
-		 .options = "from prefix where order-by ordered attempts backoff if-absent id",
+		 .options = "from prefix where order-by ordered into attempts backoff if-absent id",
 		 .page = "Create GROUP at the oldest record, or at --from: begin, end, end-N, an offset,\n"
 			 "an age (-2h) or a time. An existing group keeps its offset."},
 		verbs_create_group, 2, 2},
@@ -89,8 +90,8 @@ static const struct stream_row subcommands[] = {
 		 .page = "Print the highest number of the publisher NAME. -j prints it as mark, and\n"
 			 "as the string mark_str, for parsers that round numbers above 2^53."},
 		verbs_mark, 2, 2},
-	{{"marks", "STREAM", "list the named publishers", .options = "local columns id"}, verbs_marks, 1, 1},
-	{{"reset-mark", "STREAM NAME [N]", "delete a publisher's mark, or set it to N", .options = "id"}, verbs_reset_mark, 2,
+	{{"marks", "STREAM", "list the named publishers and stages", .options = "local columns id"}, verbs_marks, 1, 1},
+	{{"reset-mark", "STREAM NAME [N]", "delete a mark, or set it to N", .options = "id"}, verbs_reset_mark, 2,
 		3},
 	{{"keep", "STREAM LIMIT...", "replace the retention", .options = "force id",
 		 .page = "Replace the retention with all, or with any of a size (100G), an age (7d) and\n"
@@ -116,6 +117,7 @@ static const struct stream_row subcommands[] = {
 
 static const struct option_modes modes[] = {
 	{"order-by", .not_with = "ordered", .advice = "it runs one record at a time"},
+	{"into", .not_with = "order-by", .advice = "a stage keeps the order of all records"},
 	{"assume-dead", .not_with = "now"},
 	{.options = NULL},
 };

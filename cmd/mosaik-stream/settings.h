@@ -14,7 +14,7 @@ struct record_choice {
 
 struct stream_settings {
 	struct common common;
-	const char *data, *id, *history, *new_key, *discard, *archive, *from, *prefix, *order_by, *group;
+	const char *data, *id, *history, *new_key, *discard, *archive, *from, *prefix, *order_by, *group, *into;
 	struct texts where;
 	uint64_t expect;
 	struct vote_settings vote;

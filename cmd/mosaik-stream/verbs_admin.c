@@ -30,6 +30,19 @@ static void refuse_first_group(const char *stream, const struct consumer_admin *
 		stream, admin->offset - admin->info.first, number, ADVICE("mosaik stream trim %s %s", stream, number));
 }
 
+static void refuse_rewind(const char *stream, const char *group, const struct consumer_admin *admin)
+{
+	char target[STAGE_TARGET_MAX + 1], mark[STREAM_MARK_NAME_MAX + 1], number[24];
+
+	snprintf(target, sizeof target, "%.*s", (int)admin->group.stage.target.size, (const char *)admin->group.stage.target.data);
+	mark[stream_mark_name_of_stage(bytes_of_text(stream), bytes_of_text(group), mark).size] = '\0';
+	snprintf(number, sizeof number, "%" PRIu64, admin->offset);
+	report("offset", NULL,
+		"consumer group '%s' belongs to a stage, and stream '%s' has the output of those records. "
+		"To append it again, run %s",
+		group, target, ADVICE("mosaik stream reset-mark %s %s %s", target, mark, number));
+}
+
 /* These verdicts give EXIT_DATA. */
 static void report_refusal(const char *stream, const char *group, const struct consumer_admin *admin)
 {
@@ -45,7 +58,7 @@ static void report_refusal(const char *stream, const char *group, const struct c
 			stream, admin->offset);
 	else if (admin->verdict == ADMIN_OTHER_SHAPE)
 		report("exists", NULL,
-			"consumer group '%s' exists with another filter or order, which cannot be changed; "
+			"consumer group '%s' exists with another filter, order or --into, which cannot be changed; "
 			"create a group with another name",
 			group);
 	else if (admin->verdict == ADMIN_OTHER_POLICY)
@@ -53,6 +66,8 @@ static void report_refusal(const char *stream, const char *group, const struct c
 			"consumer group '%s' exists with other --attempts or --backoff. To accept that, add --if-absent; "
 			"to change it, give them to %s",
 			group, ADVICE("mosaik stream edit %s --as %s", stream, group));
+	else if (admin->verdict == ADMIN_FOLLOWS_MARK)
+		refuse_rewind(stream, group, admin);
 	else if (admin->verdict == ADMIN_NOT_OLDEST)
 		refuse_first_group(stream, admin);
 	else

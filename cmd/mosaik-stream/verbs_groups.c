@@ -53,7 +53,10 @@ static void print_group(struct listing *listing, struct stream_client *client)
 	if (is_ordered && summary.lost > 0)
 		warn("consumer group '%.*s' has lost records, and is paused: use dismiss", (int)label.size,
 			(const char *)label.data);
-	if (is_ordered && summary.failed > 0)
+	if (admin->group.stage.target.size > 0 && summary.failed > 0)
+		warn("the stage '%.*s' is blocked by a failed record: use retry, or dismiss --all", (int)label.size,
+			(const char *)label.data);
+	else if (is_ordered && summary.failed > 0)
 		warn("consumer group '%.*s' has %" PRIu64 " blocked keys: use retry, or dismiss --all", (int)label.size,
 			(const char *)label.data, summary.failed);
 	if (summary.failed == CHECKPOINT_RECORDS_MAX)

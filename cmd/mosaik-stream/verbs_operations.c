@@ -46,13 +46,18 @@ int verbs_create_group(const struct stream_invocation *invocation)
 	struct buffer criteria = {0};
 	struct stream_client client;
 
-	order.mode = group_options_order(settings->ordered, settings->order_by);
+	order.mode = group_options_order(settings->ordered || settings->into, settings->order_by);
 	order.mode.retry = policy_of(&given);
 	group_options_criteria(settings->prefix, &settings->where, &criteria);
 	order.criteria = buffer_bytes(&criteria);
 	order.hides_name = settings->common.no_names;
 	order.accepts_policy = settings->if_absent;
-	(void)open_and_run(&client, invocation, order, from);
+	order.target = bytes_of_text(settings->into ? settings->into : "");
+	if (settings->into && !stage_target_is_valid(order.target))
+		usage_error("--into needs the name of a stream");
+	verbs_open(&client, invocation, ACCESS_WORK);
+	order.is_upgraded = settings->into && client.status == EXIT_YES && remote_has_capabilities(client.remote, SKILL_V0_9);
+	(void)verbs_admin_run(&client, order, from);
 	buffer_fini(&criteria);
 	return verbs_close(&client, NULL);
 }

@@ -268,6 +268,32 @@ static void request_lease(struct stream_delivery *delivery, msec now, uint64_t i
 		send_answer(&delivery->options, id, &answer);
 }
 
+static void send_stage_answer(void *self, uint64_t request, const struct stage_answer *answer)
+{
+	const struct delivery_options *options = self;
+	struct buffer reply = {0};
+
+	stage_answer_encode(answer, &reply);
+	options->ops->reply(options->self, request, buffer_bytes(&reply));
+	buffer_fini(&reply);
+}
+
+static void report_stage(struct stream_delivery *delivery, msec now, uint64_t id, struct bytes body)
+{
+	struct stage_answer refusal = {.verdict = STAGE_MALFORMED};
+	struct stage_report report;
+
+	if (delivery->producer == NULL)
+		return;
+	if (stage_report_decode(body, &report) == OK) {
+		if (report.claim.start >= CLAIM_FROM_AGE && !leader_has_group(delivery->producer, &report.claim.group))
+			convert_start(delivery, &report.claim);
+		if (leader_report_stage(delivery->producer, now, id, &report, &refusal))
+			return;
+	}
+	send_stage_answer(&delivery->options, id, &refusal);
+}
+
 void delivery_on_request(struct stream_delivery *delivery, msec now, uint64_t request, struct bytes body)
 {
 	struct stream_lease_request lease;
@@ -275,6 +301,8 @@ void delivery_on_request(struct stream_delivery *delivery, msec now, uint64_t re
 
 	if (stream_lease_request_decode(body, &lease) == OK)
 		request_lease(delivery, now, request, &lease);
+	else if (stage_report_is(body))
+		report_stage(delivery, now, request, body);
 	else if (group_operation_decode(body, &operation) != OK)
 		send_result(&delivery->options, request, &(struct group_result){.verdict = OPERATION_MALFORMED});
 	else if (delivery->producer != NULL &&
@@ -359,6 +387,8 @@ void delivery_turn(struct stream_delivery *delivery, msec now)
 	if (delivery->producer == NULL)
 		return;
 	delivery->due = leader_serve_leases(delivery->producer, now, send_answer, &delivery->options, outbox_of(delivery));
+	delivery->due = msec_min(delivery->due,
+		leader_serve_stages(delivery->producer, now, send_stage_answer, &delivery->options));
 	delivery->due = msec_min(delivery->due,
 		leader_put_checkpoints(delivery->producer, now, delivery->options.ops->put_group, delivery->options.self,
 			outbox_of(delivery)));

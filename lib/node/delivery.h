@@ -65,7 +65,7 @@ enum read_demand delivery_demand(const struct stream_delivery *delivery, uint64_
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part);
 void delivery_on_damage(struct stream_delivery *delivery, msec now, struct range lost); /* no voter has these records */
 void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t token); /* it has succeeded */
-/* body: that of a replica/stream_request.h, as in ledger/group_operation.h or ledger/stream_lease.h; borrowed. */
+/* body: that of a replica/stream_request.h, as in group_operation.h, stream_lease.h or stage_wire.h; borrowed. */
 void delivery_on_request(struct stream_delivery *delivery, msec now, uint64_t request, struct bytes body);
 
 /* Returns whether the fact was about this stream; its message is then dropped. */

@@ -1,7 +1,7 @@
-/* fuzz_stream_lease.c - a request about leases, its answer, and the text of a lease. */
+/* fuzz_stream_lease.c - a request about leases, the report of a stage, their answers, and the text of a lease. */
 #include <strings.h>
 
-#include "streams/ledger/stream_lease.h"
+#include "streams/ledger/stage_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -33,6 +33,20 @@ static void decode_answer(struct bytes input, enum stream_lease_kind kind)
 	buffer_fini(&encoded);
 }
 
+static void decode_stage(struct bytes input)
+{
+	struct stage_report report;
+	struct stage_answer answer;
+	struct buffer encoded = {0};
+
+	if (stage_report_is(input) && stage_report_decode(input, &report) == OK)
+		stage_report_encode(&report, &encoded);
+	else if (stage_answer_decode(input, &answer) == OK)
+		stage_answer_encode(&answer, &encoded);
+	ASSERT(encoded.size == 0 || bytes_equal(buffer_bytes(&encoded), input));
+	buffer_fini(&encoded);
+}
+
 static void parse_text(struct bytes input)
 {
 	char text[ID_TEXT_SIZE + 1] = "", again[ID_TEXT_SIZE];
@@ -52,6 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	decode_request(bytes_of(data, size));
 	decode_answer(bytes_of(data, size), STREAM_LEASE_CLAIM);
 	decode_answer(bytes_of(data, size), STREAM_LEASE_ACK);
+	decode_stage(bytes_of(data, size));
 	parse_text(bytes_of(data, size));
 	return 0;
 }

@@ -24,7 +24,7 @@ bool backup_groups_has_losses(struct bytes item, uint64_t first)
 
 static void forget_holders(struct group_checkpoint *group)
 {
-	group->members = 0;
+	group->members = group->stage.holder = 0;
 	group->lessees = group->hosts = bytes_of(NULL, 0);
 	for (size_t i = 0; i < group->records.count; i++) {
 		struct checkpoint_record *record = &group->records.record[i];
@@ -49,6 +49,9 @@ void backup_groups_restore(struct bytes item, struct range finished, struct buff
 		return;
 	}
 	forget_holders(&group);
+	/* A stage has finished these records only if its target still has their output. */
+	if (!has_losses(&group, finished.first) && checkpoint_summarize(&group, finished.end, finished.end).lost > 0)
+		group.stage.confirmed.offset = finished.end;
 	if (!has_losses(&group, finished.first))
 		checkpoint_finish_before(&group, finished.end);
 	checkpoint_encode(&group, &encoded);

@@ -75,6 +75,8 @@ static void on_info(struct consumer_admin *admin, msec now, struct bytes answer)
 
 	if (stream_info_decode(answer, &admin->info) != OK)
 		end(admin, ADMIN_MALFORMED);
+	else if (admin->order.target.size > 0 && !admin->order.is_upgraded)
+		fail(admin, ERROR_OLDER_MEMBER);
 	else if (info->runs == 0)
 		admin->resume_at = now + START_POLL;
 	else if (info->intake == STREAM_IS_RESTORING && admin->order.action >= ADMIN_CREATE)
@@ -118,7 +120,8 @@ static enum admin_verdict compare(const struct admin_order *order, const struct 
 	const struct retry_policy own = present->mode.retry, merged = retry_policy_merge(order->mode.retry, own);
 	bool has_policy = merged.attempts == own.attempts && backoff_range_equal(merged.backoff, own.backoff);
 
-	if (!group_mode_has_same_order(&order->mode, &present->mode) || !is_same_filter(order->criteria, present->criteria))
+	if (!group_mode_has_same_order(&order->mode, &present->mode) || !is_same_filter(order->criteria, present->criteria) ||
+		!bytes_equal(order->target, present->stage.target))
 		return ADMIN_OTHER_SHAPE;
 	return has_policy || order->accepts_policy ? ADMIN_DONE : ADMIN_OTHER_POLICY;
 }
@@ -189,6 +192,7 @@ static void encode_put(struct consumer_admin *admin, struct buffer *out)
 		put.id = order->id;
 		checkpoint = (struct group_checkpoint){.criteria = order->criteria,
 			.mode = order->mode,
+			.stage = {.target = order->target, .origin = admin->offset, .revision = 1},
 			.cursor = admin->offset,
 			.epoch = rng_next(&admin->rng) | 1};
 		if (!order->hides_name && card_is_name(order->name))
@@ -265,6 +269,8 @@ static void on_result(struct consumer_admin *admin, msec now, struct bytes answe
 		end(admin, ADMIN_MALFORMED);
 	} else if (group_result_error(&admin->result, was_resent) != OK) {
 		fail(admin, group_result_error(&admin->result, was_resent));
+	} else if (admin->result.verdict == OPERATION_FOLLOWS_MARK) {
+		end(admin, ADMIN_FOLLOWS_MARK);
 	} else if (admin->result.verdict != OPERATION_DONE) {
 		admin->phase = ADMIN_AT_GROUP;
 	} else {

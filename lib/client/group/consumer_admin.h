@@ -33,6 +33,7 @@ struct admin_order {
 	/* CREATE */
 	struct group_mode mode;
 	struct bytes criteria;
+	struct bytes target; /* of a stage, which needs ORDER_TOTAL and `is_upgraded`; empty: none */
 	bool hides_name;
 	bool accepts_policy; /* of a group that exists */
 };
@@ -47,10 +48,11 @@ enum admin_verdict {
 	ADMIN_PAST_END,
 	ADMIN_MISSED, /* records from the offset or time on may have been deleted */
 	ADMIN_IN_USE, /* the group has members */
-	ADMIN_OTHER_SHAPE, /* it exists with another filter or order */
+	ADMIN_OTHER_SHAPE, /* it exists with another filter, order or target */
 	ADMIN_OTHER_POLICY,
 	ADMIN_NOT_OLDEST, /* the first group of a stream that deletes finished records must start at the oldest */
 	ADMIN_FULL,
+	ADMIN_FOLLOWS_MARK, /* a stage's group cannot be rewound backward */
 	ADMIN_STILL_RUNNING, /* the group is on hold, but `idle_until` has passed */
 	ADMIN_RESUMED /* the pause was committed, but another client has ended it during the wait */
 };

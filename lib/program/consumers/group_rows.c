@@ -6,13 +6,14 @@
 #include "program/options/setting_text.h"
 #include "core/base/minmax.h"
 
-enum { GROUP, OFFSET, BACKLOG, FAILED, MEMBERS, LOST, BLOCKED, ORDER, FIELD, ATTEMPTS, BACKOFF, DELAYED, ON_HOLD };
+enum { GROUP, OFFSET, BACKLOG, FAILED, MEMBERS, LOST, BLOCKED, ORDER, FIELD, ATTEMPTS, BACKOFF, DELAYED, ON_HOLD, INTO };
 enum { RECORD_ATTEMPTS = OFFSET + 1, RECORD_STATUS, RECORD_READY_AT, RECORD_FAILED_AT, RECORD_HOST, RECORD_ERROR };
 
 const struct column group_rows_columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"backlog", COLUMN_NUMBER},
 	{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {"lost", COLUMN_EXTRA_NUMBER}, {"blocked", COLUMN_EXTRA_NUMBER},
 	{"order", COLUMN_EXTRA_TEXT}, {"field", COLUMN_EXTRA_TEXT}, {"attempts", COLUMN_EXTRA_NUMBER},
-	{"backoff", COLUMN_EXTRA_TEXT}, {"delayed", COLUMN_EXTRA_NUMBER}, {"on_hold", COLUMN_EXTRA_YES_NO}, {.name = NULL}};
+	{"backoff", COLUMN_EXTRA_TEXT}, {"delayed", COLUMN_EXTRA_NUMBER}, {"on_hold", COLUMN_EXTRA_YES_NO}, {"into", COLUMN_EXTRA_TEXT},
+	{.name = NULL}};
 
 void group_rows_record_columns(bool is_delayed, enum record_row_end end, struct column out[RECORD_ROW_COLUMNS])
 {
@@ -49,6 +50,8 @@ void group_rows_put(const struct consumer_admin *admin, struct listing *listing)
 		listing_text(listing, BACKOFF, bytes_of_text(setting_text_format_backoff(mode->retry.backoff, backoff)));
 	listing_number(listing, DELAYED, summary.waiting);
 	listing_yes_no(listing, ON_HOLD, admin->group.is_on_hold);
+	if (admin->group.stage.target.size > 0)
+		listing_text(listing, INTO, admin->group.stage.target);
 	listing_end_row(listing);
 }
 

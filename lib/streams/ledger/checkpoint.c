@@ -15,14 +15,15 @@
 #include "streams/ledger/member_hosts.h"
 
 #define RUN_SIZE 26
+#define STAGE_FIELDS 6
 #define STATE_BITS 3 /* the lowest of a run's state; the shared runs are above them */
 
 static_assert(SHARED_RUNS_MAX << STATE_BITS <= UINT8_MAX, "a run has one byte for both");
 
-enum format { FORMAT_UNKNOWN, FORMAT_PLAIN, FORMAT_WITH_MODE, FORMAT_WITH_POLICY, FORMAT_WITH_HOSTS };
+enum format { FORMAT_UNKNOWN, FORMAT_PLAIN, FORMAT_WITH_MODE, FORMAT_WITH_POLICY, FORMAT_WITH_HOSTS, FORMAT_OF_STAGE };
 
 static const size_t fields_of[] = {
-	[FORMAT_PLAIN] = 9, [FORMAT_WITH_MODE] = 10, [FORMAT_WITH_POLICY] = 14, [FORMAT_WITH_HOSTS] = 15};
+	[FORMAT_PLAIN] = 9, [FORMAT_WITH_MODE] = 10, [FORMAT_WITH_POLICY] = 14, [FORMAT_WITH_HOSTS] = 15, [FORMAT_OF_STAGE] = 16};
 
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record)
 {
@@ -111,10 +112,10 @@ static void put_records(struct buffer *out, const struct group_checkpoint *check
 /* Starts to read a checkpoint. */
 static enum format get_format(struct cbor *in, struct bytes stored)
 {
-	size_t fields = cbor_init_list(in, stored, fields_of[FORMAT_WITH_HOSTS]);
+	size_t fields = cbor_init_list(in, stored, fields_of[FORMAT_OF_STAGE]);
 	uint64_t format = cbor_uint(in);
 
-	return format <= FORMAT_WITH_HOSTS && fields == fields_of[format] ? (enum format)format : FORMAT_UNKNOWN;
+	return format <= FORMAT_OF_STAGE && fields == fields_of[format] ? (enum format)format : FORMAT_UNKNOWN;
 }
 
 bool checkpoint_has_mode(struct bytes stored)
@@ -162,6 +163,8 @@ void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct 
 /* The oldest format that can hold it. */
 static enum format format_for(const struct group_checkpoint *checkpoint, struct bytes errors)
 {
+	if (checkpoint->stage.target.size > 0)
+		return FORMAT_OF_STAGE;
 	if (checkpoint->hosts.size > 0 || failure_texts_have_times(errors))
 		return FORMAT_WITH_HOSTS;
 	for (size_t i = 0; i < checkpoint->records.count; i++)
@@ -174,6 +177,17 @@ static enum format format_for(const struct group_checkpoint *checkpoint, struct 
 		if (checkpoint->records.record[i].state >= CHECKPOINT_WAITING)
 			return FORMAT_WITH_POLICY;
 	return group_mode_is_default(&checkpoint->mode) && checkpoint->lessees.size == 0 ? FORMAT_PLAIN : FORMAT_WITH_MODE;
+}
+
+static void put_stage(struct buffer *out, const struct checkpoint_stage *stage)
+{
+	cbor_put_array(out, STAGE_FIELDS);
+	cbor_put_bytes(out, stage->target);
+	cbor_put_uint(out, stage->confirmed.run);
+	cbor_put_uint(out, stage->confirmed.offset);
+	cbor_put_uint(out, stage->origin);
+	cbor_put_uint(out, stage->revision);
+	cbor_put_uint(out, stage->holder);
 }
 
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)
@@ -205,6 +219,8 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 	}
 	if (format >= FORMAT_WITH_HOSTS)
 		cbor_put_bytes(out, checkpoint->hosts);
+	if (format == FORMAT_OF_STAGE)
+		put_stage(out, &checkpoint->stage);
 	buffer_fini(&errors);
 }
 
@@ -285,6 +301,29 @@ bool checkpoint_is_filter(struct bytes encoded)
 	return is_valid;
 }
 
+static struct checkpoint_stage get_stage(struct cbor *in)
+{
+	struct checkpoint_stage stage;
+
+	cbor_array_of(in, STAGE_FIELDS);
+	stage.target = cbor_bytes(in);
+	stage.confirmed.run = cbor_uint(in);
+	stage.confirmed.offset = cbor_uint_up_to(in, INT64_MAX);
+	stage.origin = cbor_uint_up_to(in, INT64_MAX);
+	stage.revision = cbor_uint(in);
+	stage.holder = cbor_uint(in);
+	return stage;
+}
+
+static bool is_valid_stage(const struct group_checkpoint *checkpoint)
+{
+	const struct checkpoint_records *records = &checkpoint->records;
+
+	return stage_target_is_valid(checkpoint->stage.target) && checkpoint->mode.order == ORDER_TOTAL &&
+		(records->count == 0 ||
+			(records->record[0].offset + 1 == checkpoint->cursor && records->record[0].state != CHECKPOINT_LEASED));
+}
+
 enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 {
 	struct group_checkpoint checkpoint = {.cursor = 0};
@@ -312,10 +351,12 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 	}
 	if (format >= FORMAT_WITH_HOSTS)
 		checkpoint.hosts = cbor_bytes(&in);
+	if (format == FORMAT_OF_STAGE)
+		checkpoint.stage = get_stage(&in);
 	if (!(has_mode ? get_packed_records : get_records)(runs, format, &checkpoint) || cbor_end(&in) != OK ||
 		!failure_texts_are_valid(checkpoint.errors) || checkpoint.receipts.size > CHECKPOINT_RECEIPTS_MAX ||
 		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !checkpoint_is_filter(checkpoint.criteria) ||
-		!member_hosts_are_valid(checkpoint.hosts)) {
+		!member_hosts_are_valid(checkpoint.hosts) || (format == FORMAT_OF_STAGE && !is_valid_stage(&checkpoint))) {
 		checkpoint_records_fini(&checkpoint.records);
 		return ERROR_MALFORMED;
 	}

@@ -6,8 +6,9 @@
  *      [3, the fields of format 2, backoff, is_on_hold, errors, receipts]
  *                                                                only if one of these is set, or a record waits or is leased
  *      [4, the fields of format 3, hosts]                        only with hosts, or a record with shared runs
+ *      [5, the fields of format 4, [target, run, offset, origin, revision, holder]]     only for a stage
  *
- * Format 3 needs version 0.8, and format 4 version 0.9. The criteria may need a gate too; see criteria_needs.
+ * Format 3 needs version 0.8, and later ones 0.9. The criteria may need a gate too; see criteria_needs.
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
  * A run with the count 0 has `lost` as its holder, and as its attempts the distance from the cursor to `rewound_from`.
@@ -24,6 +25,7 @@
 #include "core/base/error.h"
 #include "streams/ledger/failure_texts.h"
 #include "streams/ledger/group_mode.h"
+#include "streams/ledger/stage_wire.h"
 
 #define CHECKPOINT_RECORDS_MAX 32768 /* keeps a checkpoint below the size limit of a command */
 #define CHECKPOINT_RECEIPTS_MAX 1024 /* bytes */
@@ -49,6 +51,15 @@ struct checkpoint_records {
 	size_t count, capacity;
 };
 
+/* What the group of a stage adds. Such a group is totally ordered, and has at most one record, directly below its cursor. */
+struct checkpoint_stage {
+	struct bytes target; /* borrowed; empty: the group is no stage's */
+	struct stage_mark confirmed; /* the last mark that the stage has reported */
+	uint64_t origin; /* the offset at which a target without a mark starts */
+	uint64_t revision; /* from 1; see struct stage_report */
+	uint64_t holder; /* of the lease; 0: none */
+};
+
 /* The fields are those of struct account. The bytes are borrowed, and may be empty. */
 struct group_checkpoint {
 	struct bytes label, criteria, lessees;
@@ -56,6 +67,7 @@ struct group_checkpoint {
 	struct bytes receipts; /* of the latest operations, so that a resent one is not repeated; opaque here */
 	struct bytes hosts; /* of the lessees; see member_hosts.h */
 	struct group_mode mode;
+	struct checkpoint_stage stage;
 	bool is_on_hold;
 	uint64_t cursor;
 	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */

@@ -142,7 +142,7 @@ enum error group_result_decode(struct bytes encoded, struct group_result *out)
 	struct cbor in;
 	size_t fields = cbor_init_list(&in, encoded, RESULT_FIELDS + 1);
 
-	read.verdict = (enum group_verdict)cbor_uint_up_to(&in, OPERATION_OUTDATED);
+	read.verdict = (enum group_verdict)cbor_uint_up_to(&in, OPERATION_FOLLOWS_MARK);
 	read.records = cbor_uint(&in);
 	read.lost = cbor_uint(&in);
 	read.running = cbor_uint(&in);

@@ -102,7 +102,7 @@ static void put_claim(struct buffer *out, const struct stream_claim *claim)
 	group_mode_put(out, &claim->mode);
 }
 
-static void put_failure(struct buffer *out, const struct work_failure *failure)
+void stream_failure_put(struct buffer *out, const struct work_failure *failure)
 {
 	cbor_put_int(out, failure->status < 0 ? 0 : failure->status + 1);
 	cbor_put_bool(out, failure->is_rejected);
@@ -119,7 +119,7 @@ void stream_lease_request_encode(const struct stream_lease_request *request, str
 	cbor_put_uint(out, request->kind);
 	if (request->kind > STREAM_LEASE_CANCEL) {
 		cbor_put_bytes(out, request->leases);
-		put_failure(out, &request->failure);
+		stream_failure_put(out, &request->failure);
 		return;
 	}
 	cbor_put_id(out, &request->claim.group);
@@ -143,19 +143,27 @@ static void get_claim(struct cbor *in, struct stream_claim *claim)
 		cbor_fail(in);
 }
 
+struct work_failure stream_failure_get(struct cbor *in)
+{
+	struct work_failure failure = WORK_FAILURE((int)cbor_uint_up_to(in, UINT8_MAX + 1) - 1);
+
+	failure.is_rejected = cbor_bool(in);
+	if (cbor_peek(in) == CBOR_NULL)
+		cbor_null(in);
+	else
+		failure.delay = (msec)cbor_uint_up_to(in, RETRY_DELAY_MAX);
+	failure.error = cbor_bytes(in);
+	if (failure.error.size > WORK_ERROR_MAX)
+		cbor_fail(in);
+	return failure;
+}
+
 static void get_leases(struct cbor *in, struct stream_lease_request *request)
 {
 	struct bytes leases = request->leases = cbor_bytes(in);
 
-	request->failure = WORK_FAILURE((int)cbor_uint_up_to(in, UINT8_MAX + 1) - 1);
-	request->failure.is_rejected = cbor_bool(in);
-	if (cbor_peek(in) == CBOR_NULL)
-		cbor_null(in);
-	else
-		request->failure.delay = (msec)cbor_uint_up_to(in, RETRY_DELAY_MAX);
-	request->failure.error = cbor_bytes(in);
-	if (leases.size == 0 || leases.size % STREAM_LEASE_SIZE != 0 || leases.size / STREAM_LEASE_SIZE > STREAM_LEASES_MAX ||
-		request->failure.error.size > WORK_ERROR_MAX)
+	request->failure = stream_failure_get(in);
+	if (leases.size == 0 || leases.size % STREAM_LEASE_SIZE != 0 || leases.size / STREAM_LEASE_SIZE > STREAM_LEASES_MAX)
 		cbor_fail(in);
 }
 

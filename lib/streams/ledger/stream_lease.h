@@ -130,6 +130,10 @@ MUST_CHECK enum error stream_lease_answer_decode(struct bytes encoded, const str
 	struct stream_lease_answer *out);
 enum idle_reason stream_lease_answer_reason(const struct stream_lease_answer *answer); /* of a claim without records */
 
+/* As the four items status + 1, is_rejected, delay or null, and error. */
+void stream_failure_put(struct buffer *out, const struct work_failure *failure);
+struct work_failure stream_failure_get(struct cbor *in); /* malformed input fails `in` */
+
 void claimed_record_put(struct buffer *items, const struct claimed_record *record);
 bool claimed_record_next(struct bytes *items, struct claimed_record *out); /* false: at the end, or malformed */
 

@@ -122,6 +122,7 @@ static void crew_free(struct crew *crew)
 	ASSERT(list_is_empty(&crew->members));
 	crew_leases_fini(crew);
 	crew_callers_fini(crew);
+	crew_stage_free(crew);
 	heap_remove(&crew->producer->cursors, &crew->cursor_node);
 	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
 	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
@@ -274,6 +275,8 @@ enum error crew_refusal(const struct producer *producer, const struct wish *wish
 		return ERROR_NOT_ALLOWED;
 	if (crew == NULL)
 		return wish->room > 0 && producer->options.requires_groups ? ERROR_GROUP_NOT_FOUND : OK;
+	if (crew->stage != NULL)
+		return ERROR_CONFLICT;
 	/* Another filter would finish the backlog without delivering it. */
 	bool has_same_filter = criteria_equal(crew->account->criteria, wish->criteria) ||
 		(wish->criteria == NULL && producer->options.requires_groups);

@@ -93,7 +93,7 @@ static uint64_t fixed_size(const struct crew *crew)
 {
 	return GROUP_SIZE + crew->commit.encoded.capacity + crew->commit.failed.capacity * sizeof *crew->commit.failed.record +
 		crew->commit.errors.capacity + crew->commit.receipts.capacity + crew_leases_memory(crew) +
-		criteria_memory(crew->account->criteria);
+		criteria_memory(crew->account->criteria) + crew_stage_memory(crew);
 }
 
 void crew_memory_settle(struct crew *crew)

@@ -159,7 +159,7 @@ struct open_record *crew_next_record(struct crew *crew, msec now)
 static bool may_scan(const struct crew *crew)
 {
 	return crew->producer->options.requires_groups && crew->account->criteria != NULL && crew_attendance(crew) == 0 &&
-		crew->commit.rewound_from == 0;
+		crew->commit.rewound_from == 0 && crew->stage == NULL;
 }
 
 static bool has_more_to_scan(struct crew *crew)

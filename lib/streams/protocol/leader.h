@@ -82,6 +82,12 @@ typedef void lease_sink(void *self, uint64_t request, const struct stream_lease_
 /* Sends answers and ends leases. Call it before each leader_put_checkpoints, and at the time that it returns. */
 msec leader_serve_leases(struct producer *producer, msec now, lease_sink *send, void *self, struct outbox *out);
 
+/* Takes the report of a stage, whose answer leader_serve_stages sends. false: *refusal is the answer, valid until the next call. */
+bool leader_report_stage(struct producer *producer, msec now, uint64_t request, const struct stage_report *report,
+	struct stage_answer *refusal);
+typedef void stage_sink(void *self, uint64_t request, const struct stage_answer *answer); /* as result_sink */
+msec leader_serve_stages(struct producer *producer, msec now, stage_sink *send, void *self); /* as leader_serve_leases */
+
 bool leader_is_busy(const struct producer *producer); /* records are in flight, or acknowledgements are not committed */
 
 /* At a consumer: ends its subscription to the leader, and starts another. Returns false if none was running. */

@@ -106,6 +106,7 @@ static void encode(const struct crew *crew, struct buffer *out, struct buffer *e
 		.receipts = buffer_bytes(&crew->commit.receipts),
 		.hosts = crew->producer->storable & SKILL_V0_9 ? buffer_bytes(&crew->commit.hosts) : bytes_of(NULL, 0),
 		.mode = account->mode,
+		.stage = crew_stage_stored(crew),
 		.is_on_hold = account->is_on_hold,
 		.lessees = buffer_bytes(&account->lessees),
 		.cursor = account->cursor,
@@ -329,6 +330,8 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	account->failed = failed.count;
 	struct crew *crew = crew_restore(producer, now, account);
 	crew->commit.failed = failed;
+	if (checkpoint->stage.target.size > 0)
+		crew_stage_restore(crew, now, &checkpoint->stage);
 	restore_unsent(crew);
 	if (checkpoint->members > 0 && checkpoint->lessees.size == 0 && checkpoint->receipts.size == 0 &&
 		!crew_is_ordered(crew))

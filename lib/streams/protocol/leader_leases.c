@@ -49,7 +49,8 @@ struct lease_call {
 
 size_t crew_member_count(const struct crew *crew)
 {
-	return crew->workers + crew->callers.leases.holders.count + crew->callers.waiting_count;
+	return crew->workers + crew->callers.leases.holders.count + crew->callers.waiting_count +
+		(crew_stage_stored(crew).holder != 0);
 }
 
 size_t crew_callers_memory(const struct crew *crew)
@@ -583,6 +584,8 @@ enum stream_lease_verdict leader_request_lease(struct producer *producer, msec n
 		crew = crew_find(producer, &request->claim.group);
 	if (verdict != STREAM_LEASE_ANSWERED || crew == NULL)
 		return verdict != STREAM_LEASE_ANSWERED ? verdict : STREAM_LEASE_NO_GROUP;
+	if (crew->stage != NULL)
+		return request->kind == STREAM_LEASE_CLAIM ? STREAM_LEASE_CONFLICT : STREAM_LEASE_NO_GROUP;
 	if (!has_room(crew, request->kind))
 		return STREAM_LEASE_NO_ROOM;
 	activate(crew, now);

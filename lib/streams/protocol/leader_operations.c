@@ -129,6 +129,13 @@ static uint64_t move(struct crew *crew, msec now, uint64_t wanted, struct outbox
 
 /* ---- requests ---- */
 
+static struct group_result rewind_stage(struct crew *crew, uint64_t offset)
+{
+	if (u64_max(offset, producer_first(crew->producer)) < account_offset(crew->account))
+		return (struct group_result){.verdict = OPERATION_FOLLOWS_MARK};
+	return (struct group_result){.records = crew_stage_move(crew, u64_max(offset, producer_first(crew->producer)))};
+}
+
 static struct group_result perform(struct crew *crew, msec now, const struct group_operation *operation, struct outbox *out)
 {
 	struct account *account = crew->account;
@@ -160,6 +167,8 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 		result.records = crew_end_leases(crew, operation);
 		break;
 	case OPERATION_REWIND:
+		if (crew->stage != NULL)
+			return rewind_stage(crew, operation->offset);
 		result.records = move(crew, now, operation->offset, out);
 		result.lost = u64_less(producer_first(crew->producer), operation->offset);
 		break;
@@ -175,7 +184,7 @@ static bool may_have_carried_records(const struct crew *crew, msec now)
 
 static uint64_t count_running(const struct crew *crew, msec now)
 {
-	return u64_max(crew->held + crew_leases_count_running(crew), may_have_carried_records(crew, now));
+	return u64_max(crew->held + crew_leases_count_running(crew), may_have_carried_records(crew, now) || crew_stage_is_running(crew));
 }
 
 bool leader_operate(struct producer *producer, msec now, uint64_t request, const struct group_operation *operation,
@@ -195,7 +204,8 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 		!group_receipts_find(buffer_bytes(&commit->receipts), request, operation->after, &pending.result)) {
 		pending.result = perform(crew, now, operation, out);
 		pending.target = operation->kind == OPERATION_REWIND ? operation->offset : UINT64_MAX;
-		group_receipts_add(&commit->receipts, request, &pending.result);
+		if (pending.result.verdict == OPERATION_DONE)
+			group_receipts_add(&commit->receipts, request, &pending.result);
 	}
 	pending.result.running = count_running(crew, now); /* a record that ends later may miss the checkpoint */
 	*(struct pending_result *)queue_put(&commit->results, sizeof pending) = pending;

@@ -201,7 +201,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.waiting = account->waiting.count,
 		.lost = account->lost,
 		.damaged = damaged_from(producer, account->cursor),
-		.delay = delay_of(crew, now),
+		.delay = crew->stage != NULL ? crew_stage_delay(crew, now) : delay_of(crew, now),
 		.members = crew_member_count(crew)};
 
 	if (producer->past == NULL) {

@@ -583,6 +583,7 @@ struct crew_scan {
 };
 
 struct crew {
+	struct crew_stage *stage;              /* NULL: the group is no stage's; see leader_stages.c */
 	struct crew_scan scan;                 /* only with options.is_leader */
 	struct crew_callers callers;           /* only with options.is_leader */
 	struct crew_commit commit;             /* only with options.is_leader */
@@ -822,6 +823,15 @@ void crew_serve_claims(struct crew *crew, msec now);           /* fills new clai
 void crew_drop_lease(struct crew *crew, struct open_record *record); /* if it has one; the caller finishes the record */
 void crew_drop_leases(struct crew *crew, msec now);            /* likewise for all records */
 uint64_t crew_end_leases(struct crew *crew, const struct group_operation *operation); /* returns their number */
+
+/* leader_stages.c. The functions accept any group, except the last two */
+void crew_stage_restore(struct crew *crew, msec now, const struct checkpoint_stage *stored); /* copied */
+void crew_stage_free(struct crew *crew);
+struct checkpoint_stage crew_stage_stored(const struct crew *crew); /* borrowed; zero: it is no stage's */
+bool crew_stage_is_running(const struct crew *crew);           /* a batch may be in flight */
+size_t crew_stage_memory(const struct crew *crew);             /* bytes */
+struct group_delay crew_stage_delay(const struct crew *crew, msec now);
+uint64_t crew_stage_move(struct crew *crew, uint64_t position); /* returns the number of records that it passes */
 
 /* ---- a leader's part of the memory pool: leader_memory.c. Without producer.memory, nothing is limited ---- */
 

@@ -15,12 +15,13 @@ enum {
 	CONFIRMED = 1 << 3,
 	EXPECTED = 1 << 4,
 	VERSION = 1 << 5,
-	RETENTION = 1 << 6,
-	TIME = 1 << 7,
-	BATCH = 1 << 8,
-	BYTES = 1 << 9,
-	MARK = 1 << 10,
-	FIELDS = 11
+	EXPECTED_RUN = 1 << 6,
+	RETENTION = 1 << 7,
+	TIME = 1 << 8,
+	BATCH = 1 << 9,
+	BYTES = 1 << 10,
+	MARK = 1 << 11,
+	FIELDS = 12
 };
 
 #define VERIFIED 32 /* added to the kind */
@@ -40,6 +41,7 @@ static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_APPEND_NUMBERED] = EXPECTED | MARK | BATCH,
 	[STREAM_SET_MARK] = MARK,
 	[STREAM_RESTORE_FORMS] = ID | BYTES,
+	[STREAM_APPEND_STAGED] = ID | EXPECTED | VERSION | EXPECTED_RUN | MARK | BATCH,
 };
 
 static size_t item_count(unsigned set)
@@ -62,7 +64,8 @@ static void put_batch(struct buffer *out, const struct stream_batch *batch)
 
 void stream_command_encode(const struct stream_command *command, struct buffer *out)
 {
-	const uint64_t number[] = {command->term, command->offset, command->confirmed, command->expected, command->version};
+	const uint64_t number[] = {command->term, command->offset, command->confirmed, command->expected, command->version,
+		command->expected_run};
 
 	ASSERT(command->kind >= STREAM_APPEND && command->kind <= STREAM_COMMAND_LAST);
 	unsigned set = fields[command->kind];
@@ -109,6 +112,7 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 	read.confirmed = set & CONFIRMED ? cbor_uint_up_to(&in, STREAM_NUMBER_MAX) : 0;
 	read.expected = set & EXPECTED ? cbor_uint(&in) : 0;
 	read.version = set & VERSION ? cbor_uint(&in) : 0;
+	read.expected_run = set & EXPECTED_RUN ? cbor_uint(&in) : 0;
 	if (set & RETENTION)
 		read.retention = stream_retention_get(&in);
 	if (set & TIME) {
@@ -122,6 +126,8 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 		read.bytes = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || (set & BATCH && (!stream_batch_next(&read.bytes, &read.batch) || read.bytes.size > 0)))
 		return ERROR_MALFORMED;
+	if (read.mark.run != 0 && read.kind != STREAM_APPEND_STAGED)
+		return ERROR_MALFORMED;
 	if (read.is_verified && !stream_command_has_compressed(&read))
 		return ERROR_MALFORMED;
 	*out = read;
@@ -133,6 +139,11 @@ bool stream_command_has_compressed(const struct stream_command *command)
 	if (command->kind == STREAM_RESTORE_PAGE)
 		return stream_page_has_compressed(command->bytes);
 	return compression_is_used(command->batch.records);
+}
+
+bool stream_command_is_append(const struct stream_command *command)
+{
+	return fields[command->kind] & BATCH;
 }
 
 bool stream_command_may_delete(const struct stream_command *command)
@@ -150,7 +161,7 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 		return store_settings_has(&edit, SETTING_QUOTA) ? SKILL_V0_9 : 0;
 	if (stream_command_decode(encoded, &command) != OK)
 		return 0;
-	if (command.kind == STREAM_RESTORE_FORMS)
+	if (command.kind == STREAM_RESTORE_FORMS || command.kind == STREAM_APPEND_STAGED)
 		return SKILL_V0_9;
 	if (command.kind == STREAM_RESTORE_ITEMS)
 		return stream_state_items_needs(command.bytes);
@@ -166,7 +177,7 @@ bool stream_command_needs_serve(struct bytes encoded)
 	struct stream_command command;
 
 	return stream_command_decode(encoded, &command) != OK ||
-		(command.kind != STREAM_APPEND && command.kind != STREAM_APPEND_NUMBERED && command.kind != STREAM_DECLARE);
+		(!stream_command_is_append(&command) && command.kind != STREAM_DECLARE);
 }
 
 bool stream_command_needs_work(struct bytes encoded)

@@ -1,13 +1,13 @@
 /*
  * stream_command.h - the commands of a replicated stream, and their results. Each is a CBOR array.
  *
- * APPEND, APPEND_NUMBERED and DECLARE need the permission `write`, PUT_GROUP needs `work`, and `serve` allows all.
+ * The APPEND commands and DECLARE need the permission `write`, PUT_GROUP needs `work`, and `serve` allows all.
  * A stream grants no client sessions.
  *
  * A replica may refuse a batch before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space, or that the
  * quota is reached. ERROR_BUSY means that the stream is starting or being restored. The publisher can retry after both.
  *
- * A client may compress the batches of APPEND, APPEND_NUMBERED and RESTORE_PAGE. The replica that admits the command refuses
+ * A client may compress the batches of the APPEND commands and RESTORE_PAGE. The replica that admits the command refuses
  * a bad frame with ERROR_MALFORMED. It then sets `is_verified`. An unverified one, as in the logs of 0.5, is STREAM_INVALID.
  * So is a compressed batch of which the stream has a part, because applying a command never decompresses.
  * The client then resends it plain.
@@ -60,16 +60,21 @@ enum stream_command_kind {
 	 */
 	STREAM_APPEND_NUMBERED,
 	STREAM_SET_MARK, /* mark: the number 0 deletes it */
-	STREAM_RESTORE_FORMS /* id. bytes: the form_span of the saved records, which it follows. Needs SKILL_V0_9 */
+	STREAM_RESTORE_FORMS, /* id. bytes: the form_span of the saved records, which it follows. Needs SKILL_V0_9 */
+	/*
+	 * As APPEND_NUMBERED, for a stage. The stored mark must also have `expected_run`, the new one needs a run, and the
+	 * batch may be empty. id, version: unless the version is 0, a DECLARE that precedes the records. Needs SKILL_V0_9.
+	 */
+	STREAM_APPEND_STAGED
 };
 
-#define STREAM_COMMAND_LAST STREAM_RESTORE_FORMS
+#define STREAM_COMMAND_LAST STREAM_APPEND_STAGED
 
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */
 struct stream_command {
 	enum stream_command_kind kind;
 	struct id id;
-	uint64_t term, offset, confirmed, expected, version;
+	uint64_t term, offset, confirmed, expected, version, expected_run;
 	struct stream_retention retention;
 	struct stream_time time;
 	struct stream_mark mark;
@@ -100,6 +105,7 @@ struct stream_result {
 void stream_command_encode(const struct stream_command *command, struct buffer *out); /* appends */
 MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_command *out); /* does not check records */
 bool stream_command_has_compressed(const struct stream_command *command);
+bool stream_command_is_append(const struct stream_command *command);
 bool stream_command_may_delete(const struct stream_command *command); /* records */
 /* As `needs` of state/state.h. */
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded);

@@ -1,12 +1,41 @@
 /* stream_mark.c - see stream_mark.h. */
 #include "streams/replica/stream_mark.h"
 
+#include <string.h>
+
+#include "core/base/minmax.h"
 #include "core/base/text.h"
 #include "core/wire/cbor.h"
+
+#define HASH_DIGITS 16 /* at the end of a shortened name */
 
 bool stream_mark_is_name(struct bytes name)
 {
 	return name.size > 0 && name.size <= STREAM_MARK_NAME_MAX && text_is_printable(name);
+}
+
+struct bytes stream_mark_name_of_stage(struct bytes source, struct bytes group, char room[STREAM_MARK_NAME_MAX])
+{
+	struct buffer name = {0};
+
+	buffer_append(&name, group);
+	buffer_append(&name, bytes_of_text("@"));
+	buffer_append(&name, source);
+	size_t size = name.size;
+
+	memcpy(room, name.data, u64_min(size, STREAM_MARK_NAME_MAX));
+	if (size > STREAM_MARK_NAME_MAX) {
+		struct id hash = id_hash(buffer_bytes(&name));
+		char digits[ID_TEXT_SIZE];
+
+		for (size = STREAM_MARK_NAME_MAX - HASH_DIGITS; size > 0 && (name.data[size] & 0xc0) == 0x80;)
+			size--; /* to the start of a UTF-8 character */
+		id_format(&hash, digits);
+		memcpy(room + size, digits, HASH_DIGITS);
+		size += HASH_DIGITS;
+	}
+	buffer_fini(&name);
+	return bytes_of(room, size);
 }
 
 struct id stream_mark_key(struct bytes name)
@@ -16,19 +45,22 @@ struct id stream_mark_key(struct bytes name)
 
 void stream_mark_put(struct buffer *out, struct stream_mark mark)
 {
-	cbor_put_array(out, 2);
+	cbor_put_array(out, mark.run != 0 ? 3 : 2);
 	cbor_put_bytes(out, mark.name);
 	cbor_put_uint(out, mark.number);
+	if (mark.run != 0)
+		cbor_put_uint(out, mark.run);
 }
 
 struct stream_mark stream_mark_get(struct cbor *in)
 {
+	size_t fields = cbor_array(in, 3);
 	struct stream_mark mark;
 
-	cbor_array_of(in, 2);
 	mark.name = cbor_bytes(in);
 	mark.number = cbor_uint_up_to(in, NUMBERING_MAX);
-	if (mark.name.size > STREAM_MARK_NAME_MAX)
+	mark.run = fields == 3 ? cbor_uint(in) : 0;
+	if (mark.name.size > STREAM_MARK_NAME_MAX || fields != (mark.run != 0 ? 3 : 2))
 		cbor_fail(in);
 	return mark;
 }

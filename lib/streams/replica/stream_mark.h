@@ -1,4 +1,8 @@
-/* stream_mark.h - the mark of a named publisher: the highest of its numbers (records/numbering.h) that a stream has stored. */
+/*
+ * stream_mark.h - the mark of a named publisher: the highest of its numbers (records/numbering.h) that a stream has stored.
+ *
+ * The mark of a stage (ledger/stage_wire.h) has the next offset of its source as the number, and a run of that source.
+ */
 #ifndef REPLICATED_STREAM_MARK_H
 #define REPLICATED_STREAM_MARK_H
 
@@ -15,6 +19,7 @@ struct cbor;
 struct stream_mark {
 	struct bytes name; /* borrowed */
 	uint64_t number; /* 0: the publisher has no mark */
+	uint64_t run; /* 0: it is a publisher's, or an operator has set it */
 };
 
 /* The answer to STREAM_QUERY_MARKS, which is the CBOR array [next, bytes]. */
@@ -24,9 +29,11 @@ struct stream_marks {
 };
 
 bool stream_mark_is_name(struct bytes name); /* for clients; a replica checks only the size */
+/* GROUP@SOURCE, in `room`. If that is too long, its end is replaced by a hash. */
+struct bytes stream_mark_name_of_stage(struct bytes source, struct bytes group, char room[STREAM_MARK_NAME_MAX]);
 struct id stream_mark_key(struct bytes name);
 
-/* As the CBOR array [name, number]. */
+/* As the CBOR array [name, number], or [name, number, run], which needs SKILL_V0_9. */
 void stream_mark_put(struct buffer *out, struct stream_mark mark);
 struct stream_mark stream_mark_get(struct cbor *in);
 MUST_CHECK enum error stream_mark_decode(struct bytes encoded, struct stream_mark *out); /* needs a name and a number */

@@ -83,7 +83,7 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 		return refuse_while_starting(state);
 	if (state->gate.intake == STREAM_IS_FULL && (command.batch.records.size > 0 || command.kind == STREAM_RESTORE_PAGE))
 		return ERROR_NO_CAPACITY;
-	bool is_append = command.kind == STREAM_APPEND || command.kind == STREAM_APPEND_NUMBERED;
+	bool is_append = stream_command_is_append(&command);
 
 	if (is_append && intake_of(state) == STREAM_IS_RESTORING)
 		return ERROR_BUSY;

@@ -91,10 +91,12 @@ static enum stream_result_kind set_mark(struct stream_state *state, struct strea
 static enum stream_result_kind append_numbered(struct stream_state *state, const struct stream_command *command,
 	struct stream_result *result)
 {
+	struct stream_mark stored = stream_state_mark(state, command->mark.name);
+
 	if (!is_valid_append(&state->summary, command) || command->batch.count == 0 ||
-		command->mark.number <= command->expected)
+		command->mark.number <= command->expected || stored.run != 0)
 		return STREAM_INVALID;
-	if (stream_state_mark(state, command->mark.name) != command->expected)
+	if (stored.number != command->expected)
 		return STREAM_OUT_OF_ORDER;
 	enum stream_result_kind kind = set_mark(state, command->mark);
 
@@ -117,6 +119,25 @@ static enum stream_result_kind declare(struct stream_state *state, const struct 
 		state->forms.start = next;
 	state->declarer = command->id;
 	return STREAM_APPLIED;
+}
+
+static enum stream_result_kind append_staged(struct stream_state *state, const struct stream_command *command,
+	struct stream_result *result)
+{
+	struct stream_mark stored = stream_state_mark(state, command->mark.name);
+
+	if (!is_valid_append(&state->summary, command) || command->mark.number <= command->expected ||
+		command->mark.run == 0 || command->version > RECORD_FORM_DELIMITED)
+		return STREAM_INVALID;
+	if (stored.number != command->expected || stored.run != command->expected_run)
+		return STREAM_OUT_OF_ORDER;
+	enum stream_result_kind kind = set_mark(state, command->mark);
+
+	if (kind != STREAM_APPLIED || command->batch.count == 0)
+		return kind;
+	if (command->version != RECORD_FORM_UNKNOWN)
+		(void)declare(state, command);
+	return add_records(&state->summary, command->batch, command->batch.first, result);
 }
 
 static enum stream_result_kind trim(struct stream_summary *summary, uint64_t first)
@@ -281,6 +302,8 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 		return append(state, command, result);
 	case STREAM_APPEND_NUMBERED:
 		return append_numbered(state, command, result);
+	case STREAM_APPEND_STAGED:
+		return append_staged(state, command, result);
 	case STREAM_SET_MARK:
 		return set_mark(state, command->mark);
 	case STREAM_DECLARE:

@@ -56,7 +56,7 @@ uint64_t stream_state_find_floor(struct stream_state *state); /* see stream_stat
 /* Whether the retention allows this PUT_GROUP for a group that does not exist. */
 bool stream_state_admits_group(const struct stream_state *state, const struct stream_command *put);
 
-uint64_t stream_state_mark(const struct stream_state *state, struct bytes name); /* 0: none */
+struct stream_mark stream_state_mark(const struct stream_state *state, struct bytes name); /* zero: none */
 bool stream_state_put_mark(struct stream_state *state, struct stream_mark mark); /* false: there is no room for a new name */
 void stream_state_clear_marks(struct stream_state *state);
 void stream_state_list_marks(const struct stream_state *state, const struct id *key, struct buffer *answer);

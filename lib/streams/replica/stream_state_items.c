@@ -168,6 +168,7 @@ bool stream_state_decode_group(struct bytes item, struct stream_checkpoint *out)
 uint64_t stream_state_items_needs(struct bytes items)
 {
 	struct stream_checkpoint group;
+	struct stream_mark mark;
 	struct bytes item;
 	uint64_t needs = 0;
 
@@ -179,7 +180,7 @@ uint64_t stream_state_items_needs(struct bytes items)
 		else if (stream_state_decode_group(item, &group))
 			needs |= checkpoint_needs(group.bytes);
 		else if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
-			needs |= SKILL_V0_6;
+			needs |= stream_mark_decode(body_of(item), &mark) == OK && mark.run != 0 ? SKILL_V0_9 : SKILL_V0_6;
 		stream_state_free_summary(summary);
 	}
 	return needs;
@@ -187,7 +188,7 @@ uint64_t stream_state_items_needs(struct bytes items)
 
 /* ---- marks ---- */
 
-uint64_t stream_state_mark(const struct stream_state *state, struct bytes name)
+struct stream_mark stream_state_mark(const struct stream_state *state, struct bytes name)
 {
 	struct id key = stream_mark_key(name);
 	const struct blob *item = id_table_get(&state->marks, &key);
@@ -195,7 +196,7 @@ uint64_t stream_state_mark(const struct stream_state *state, struct bytes name)
 	enum error error = item ? stream_mark_decode(body_of(blob_bytes(item)), &mark) : OK;
 
 	ASSERT(error == OK);
-	return mark.number;
+	return mark;
 }
 
 static void remove_mark(struct stream_state *state, struct id key)

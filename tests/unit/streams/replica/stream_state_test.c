@@ -205,6 +205,57 @@ static void a_numbered_batch_needs_its_mark_and_room_for_its_name(void **unused)
 	state.ops->free(state.self);
 }
 
+static enum stream_result_kind append_staged(const struct state *state, struct stream_mark expected, struct stream_mark mark,
+	uint64_t count)
+{
+	const uint64_t name = 0;
+
+	mark.name = bytes_of(&name, sizeof name);
+	return apply(state,
+		(struct stream_command){STREAM_APPEND_STAGED, .expected = expected.number, .expected_run = expected.run,
+			.mark = mark, .batch = batch_of(0, count)})
+		.kind;
+}
+
+static void a_staged_batch_needs_the_number_and_the_run_of_its_mark(void **unused)
+{
+	const struct stream_mark none = {}, first = {.number = 5, .run = 7}, second = {.number = 9, .run = 8};
+	struct state state = started(1, STREAM_KEEP_ALL);
+
+	(void)unused;
+	assert_int_equal(append_staged(&state, none, (struct stream_mark){.number = 5}, 1), STREAM_INVALID);
+	assert_int_equal(append_staged(&state, none, first, 0), STREAM_APPLIED);
+	struct state copy = copy_by_snapshot(&state);
+
+	assert_int_equal(append_staged(&copy, none, second, 1), STREAM_OUT_OF_ORDER);
+	assert_int_equal(append_staged(&copy, (struct stream_mark){.number = 5, .run = 8}, second, 1), STREAM_OUT_OF_ORDER);
+	assert_int_equal(append_staged(&copy, first, first, 1), STREAM_INVALID);
+	assert_int_equal(append_numbered(&copy, 0, 5, 6), STREAM_INVALID);
+	assert_int_equal(append_staged(&copy, first, second, 3), STREAM_APPLIED);
+	assert_int_equal(append_staged(&copy, first, second, 3), STREAM_OUT_OF_ORDER);
+	assert_int_equal(stream_state_summary(&copy)->extents.next, 3);
+	copy.ops->free(copy.self);
+	state.ops->free(state.self);
+}
+
+static void the_mark_of_a_stage_is_gated_and_has_a_valid_name(void **unused)
+{
+	static const uint8_t items[] = {0x46, 4, 0x83, 0x41, 'a', 7, 1};
+	char room[STREAM_MARK_NAME_MAX], other[STREAM_MARK_NAME_MAX];
+	struct buffer group = {0};
+
+	(void)unused;
+	assert_int_equal(stream_state_items_needs(bytes_of(items, sizeof items)), SKILL_V0_9);
+	assert_true(bytes_equal(stream_mark_name_of_stage(bytes_of_text("logs"), bytes_of_text("g"), room), bytes_of_text("g@logs")));
+	while (group.size < STREAM_MARK_NAME_MAX)
+		buffer_append(&group, bytes_of_text("\u20ac"));
+	struct bytes name = stream_mark_name_of_stage(bytes_of_text("a"), buffer_bytes(&group), room);
+
+	assert_true(stream_mark_is_name(name));
+	assert_false(bytes_equal(name, stream_mark_name_of_stage(bytes_of_text("b"), buffer_bytes(&group), other)));
+	buffer_fini(&group);
+}
+
 static enum error prepare_edit(const struct state *state, struct store_settings edit)
 {
 	struct buffer encoded = {0}, prepared = {0};
@@ -290,6 +341,8 @@ int main(void)
 		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
 		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
 		cmocka_unit_test(a_numbered_batch_needs_its_mark_and_room_for_its_name),
+		cmocka_unit_test(a_staged_batch_needs_the_number_and_the_run_of_its_mark),
+		cmocka_unit_test(the_mark_of_a_stage_is_gated_and_has_a_valid_name),
 		cmocka_unit_test(a_new_retention_waits_for_the_end_of_a_restore),
 		cmocka_unit_test(a_restore_replaces_the_marks_and_hides_them_until_its_end),
 		cmocka_unit_test(the_retry_of_an_evicted_publisher_is_refused),

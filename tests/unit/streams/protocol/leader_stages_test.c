@@ -1,0 +1,249 @@
+/* The consumer group of a stage at a leader. The test plays the log. tests/sim/stage_test.c checks the positions. */
+#include "mesh.h"
+
+#include "streams/protocol/leader.h"
+
+static constexpr uint64_t RUN = (uint64_t)1 << 32 | 1;
+static constexpr uint64_t RECORDS = 10;
+static constexpr msec BACKOFF = 100;
+static const struct id group = {{1}};
+
+struct bench {
+	struct streams *streams;
+	struct outbox out;
+	struct producer *leader;
+	msec now;
+	struct buffer checkpoint;
+	uint64_t version;
+	bool has_answer;
+	struct stage_answer answer;
+	struct group_result result;
+	uint64_t operations;
+};
+
+static void take_checkpoint(void *self, const struct stored_group *stored, uint64_t)
+{
+	struct bench *bench = self;
+
+	buffer_assign(&bench->checkpoint, stored->checkpoint);
+	bench->version = stored->version;
+}
+
+static void take_answer(void *self, uint64_t, const struct stage_answer *answer)
+{
+	((struct bench *)self)->has_answer = true;
+	((struct bench *)self)->answer = *answer;
+}
+
+static void take_result(void *self, uint64_t, const struct group_result *result)
+{
+	((struct bench *)self)->result = *result;
+}
+
+static void turn(struct bench *bench)
+{
+	(void)leader_serve_stages(bench->leader, bench->now, take_answer, bench);
+	(void)leader_put_checkpoints(bench->leader, bench->now, take_checkpoint, bench, &bench->out);
+	leader_report_results(bench->leader, bench->now, take_result, bench);
+	streams_ops.check(bench->streams);
+}
+
+static void commit(struct bench *bench)
+{
+	assert_true(leader_on_checkpoint(bench->leader, bench->now,
+		&(struct stored_group){group, bench->version, buffer_bytes(&bench->checkpoint)}, &bench->out));
+	turn(bench);
+}
+
+static void wait_for(struct bench *bench, msec span)
+{
+	bench->now += span;
+	turn(bench);
+	commit(bench);
+}
+
+static void elect(struct bench *bench)
+{
+	if (bench->leader)
+		producer_free(bench->streams, bench->leader, &bench->out);
+	bench->leader = producer_new(bench->streams, bench->now,
+		&(struct producer_options){.stream = {{2}},
+			.is_leader = true,
+			.keep = MIB,
+			.past = &(struct past){.next = RECORDS, .run = &(struct stream_run){RUN, 0}, .runs = 1},
+			.tries_max = GROUP_DELAY_ATTEMPTS + 1,
+			.backoff = {BACKOFF, BACKOFF},
+			.max_stall = MSEC_NEVER,
+			.linger = MSEC_NEVER});
+	leader_set_capabilities(bench->leader, SKILLS_OF_0_8 | SKILL_V0_9);
+	commit(bench);
+}
+
+/* It has the revision of the last answer, and no mark. */
+static struct stage_report report_of(const struct bench *bench, uint64_t holder, enum stage_activity activity)
+{
+	return (struct stage_report){.claim = {group, holder, .label = bytes_of_text("g")},
+		.target = bytes_of_text("out"),
+		.revision = bench->answer.revision,
+		.activity = activity,
+		.failure = WORK_FAILURE(1)};
+}
+
+static enum stage_verdict send_report(struct bench *bench, struct stage_report report)
+{
+	bench->has_answer = !leader_report_stage(bench->leader, bench->now, 1, &report, &bench->answer);
+	wait_for(bench, 0);
+	assert_true(bench->has_answer);
+	return bench->answer.verdict;
+}
+
+static struct group_result operate(struct bench *bench, struct group_operation operation)
+{
+	operation.group = group;
+	operation.after = bench->operations;
+	assert_true(leader_operate(bench->leader, bench->now, 100 + bench->operations, &operation, &bench->out));
+	wait_for(bench, 0);
+	bench->operations += operation.kind != OPERATION_INSPECT && bench->result.verdict == OPERATION_DONE;
+	return bench->result;
+}
+
+static struct group_backlog backlog_of(const struct bench *bench)
+{
+	struct group_backlog backlog = {};
+
+	assert_true(producer_next_backlog(bench->leader, bench->now, &backlog));
+	return backlog;
+}
+
+static int set_up(void **state)
+{
+	struct bench *bench = *state = memory_new(sizeof *bench);
+
+	bench->streams = streams_new(&(struct streams_options){.seed = 1}, 0);
+	elect(bench);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_IS_IDLE)), STAGE_PROCEED);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	struct bench *bench = *state;
+
+	streams_free(bench->streams);
+	outbox_fini(&bench->out);
+	buffer_fini(&bench->checkpoint);
+	memory_free(bench);
+	return 0;
+}
+
+static void a_standby_gets_the_lease_when_it_expires_or_ends(void **state)
+{
+	struct bench *bench = *state;
+
+	elect(bench);
+	wait_for(bench, STAGE_LEASE - 1);
+	assert_int_equal(backlog_of(bench).members, 1);
+	assert_int_equal(send_report(bench, report_of(bench, 2, STAGE_IS_IDLE)), STAGE_STANDBY);
+	wait_for(bench, 1);
+	assert_int_equal(backlog_of(bench).members, 0);
+	assert_int_equal(send_report(bench, report_of(bench, 2, STAGE_IS_IDLE)), STAGE_PROCEED);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_LEAVES)), STAGE_STANDBY);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_IS_IDLE)), STAGE_STANDBY);
+	assert_int_equal(send_report(bench, report_of(bench, 2, STAGE_LEAVES)), STAGE_STANDBY);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_IS_IDLE)), STAGE_PROCEED);
+}
+
+static void a_failure_counts_once_and_the_last_attempt_blocks(void **state)
+{
+	struct bench *bench = *state;
+
+	for (uint64_t attempts = 1; attempts <= GROUP_DELAY_ATTEMPTS; attempts++) {
+		const struct stage_report failure = report_of(bench, 1, STAGE_HAS_FAILED);
+
+		assert_int_equal(send_report(bench, failure), STAGE_DELAYED);
+		assert_in_range(bench->answer.wait, BACKOFF, 2 * BACKOFF);
+		wait_for(bench, bench->answer.wait);
+		assert_int_equal(send_report(bench, failure), STAGE_PROCEED);
+		assert_int_equal(bench->answer.attempts, attempts);
+	}
+	assert_int_equal(backlog_of(bench).delay.kind, DELAY_RETRYING);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_HAS_FAILED)), STAGE_BLOCKED);
+	elect(bench);
+	assert_int_equal(backlog_of(bench).blocked, 1);
+	assert_int_equal(operate(bench, (struct group_operation){OPERATION_DISMISS, .is_for_all = true}).records, 1);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_IS_IDLE)), STAGE_PROCEED);
+	assert_int_equal(bench->answer.offset, 1);
+}
+
+static void a_pause_waits_until_the_stage_is_idle(void **state)
+{
+	struct bench *bench = *state;
+
+	assert_int_equal(operate(bench, (struct group_operation){.kind = OPERATION_PAUSE}).running, 1);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_IS_BUSY)), STAGE_PAUSED);
+	elect(bench);
+	assert_int_equal(operate(bench, (struct group_operation){.kind = OPERATION_INSPECT}).running, 1);
+	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_IS_IDLE)), STAGE_PAUSED);
+	assert_int_equal(operate(bench, (struct group_operation){.kind = OPERATION_INSPECT}).running, 0);
+}
+
+static void a_rewind_only_goes_forward_and_an_answer_awaits_its_commit(void **state)
+{
+	struct bench *bench = *state;
+	const struct stage_report report = report_of(bench, 1, STAGE_IS_BUSY);
+
+	assert_true(leader_operate(bench->leader, 0, 99, &(struct group_operation){OPERATION_REWIND, group, .offset = 4},
+		&bench->out));
+	bench->has_answer = !leader_report_stage(bench->leader, 0, 1, &report, &bench->answer);
+	turn(bench);
+	assert_false(bench->has_answer);
+	commit(bench);
+	assert_int_equal(bench->answer.offset, 4);
+	assert_int_equal(operate(bench, (struct group_operation){OPERATION_REWIND, .offset = 3}).verdict, OPERATION_FOLLOWS_MARK);
+	assert_int_equal(backlog_of(bench).records, RECORDS - 4);
+}
+
+static void a_stage_that_moves_no_mark_is_reported(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 1, STAGE_IS_BUSY);
+
+	for (; bench->now < GROUP_DELAY_AFTER; wait_for(bench, STAGE_REPORT_EVERY)) {
+		assert_int_equal(backlog_of(bench).delay.kind, DELAY_NONE);
+		assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+	}
+	assert_int_equal(backlog_of(bench).delay.kind, DELAY_NO_PROGRESS);
+	report.mark = (struct stage_mark){RUN, 2};
+	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+	assert_int_equal(backlog_of(bench).delay.kind, DELAY_NONE);
+	assert_int_equal(backlog_of(bench).finished, 2);
+}
+
+static void the_group_refuses_claims_and_other_targets(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 1, STAGE_IS_IDLE);
+	struct stream_lease_request request = {STREAM_LEASE_CLAIM,
+		.claim = {group, stream_holder_new(1, STREAM_LEASE_TTL_MIN), .count = 1}};
+
+	assert_int_equal(leader_request_lease(bench->leader, 0, 1, &request), STREAM_LEASE_CONFLICT);
+	request.kind = STREAM_LEASE_CANCEL;
+	assert_int_equal(leader_request_lease(bench->leader, 0, 1, &request), STREAM_LEASE_NO_GROUP);
+	report.target = bytes_of_text("other");
+	assert_int_equal(send_report(bench, report), STAGE_OTHER_GROUP);
+	assert_true(bytes_equal(bench->answer.target, bytes_of_text("out")));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(a_standby_gets_the_lease_when_it_expires_or_ends, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_failure_counts_once_and_the_last_attempt_blocks, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_pause_waits_until_the_stage_is_idle, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_rewind_only_goes_forward_and_an_answer_awaits_its_commit, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_stage_that_moves_no_mark_is_reported, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(the_group_refuses_claims_and_other_targets, set_up, tear_down),
+	};
+
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
+}

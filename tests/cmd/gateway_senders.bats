@@ -6,19 +6,57 @@ load collections
 load gateway
 
 records() { mosaik-consume "$1" --from begin --to end "${@:2}"; }
-has_record() { records "$1" | grep -q "$2"; } # STREAM PATTERN
-has_records() { [ "$(records "$1" | wc -l)" = "$2" ]; } # STREAM COUNT
+
+start_gateway() {
+	ready mosaik-gateway --listen "$gateway_address" --token-file tokens -W "$(scaled 30)" >url
+	gateway_pid=$pid
+}
 
 # sender PROGRAM FILE PERMISSION: starts a gateway whose only token has this permission, and writes the manual's FILE for it.
 sender() {
 	command -v "$1" >/dev/null || skip "needs $1"
-	local token
-	token=$(openssl rand -hex 32)
+	token=$(openssl rand -hex 32) gateway_address=$(free_address)
 	(umask 077 && echo "$token $3" >tokens)
-	ready mosaik-gateway --listen 127.0.0.1:0 --token-file tokens -W "$(scaled 30)" >url
+	start_gateway
 	sed -En "/^# $2\$/,/^(\.Ed|\`{3})/p" "$BATS_TEST_DIRNAME"/../../man/mosaik-{gateway.1,guide.7.md} |
-		sed "\$d; s|127.0.0.1:6680|$(cut -d / -f 3 url)|; s|TOKEN|$token|" >"$2"
+		sed "\$d; s|127.0.0.1:6680|$gateway_address|; s|TOKEN|$token|" >"$2"
 	grep -q "$token" "$2"
+}
+
+# outage STORE COMMAND...: kills the daemon and the gateway, and runs COMMAND. Both return after a mock has sent 504 four times.
+outage() {
+	# shellcheck disable=SC2154  # gateway.bash sets it
+	kill -KILL "$gateway_pid" "$pid_daemon"
+	"${@:2}"
+	timeout "$(scaled 60)" python3 - "${gateway_address#*:}" <<-'END'
+		import http.server, sys
+		class Late(http.server.BaseHTTPRequestHandler):
+		    def do_POST(self):
+		        self.rfile.read(int(self.headers["Content-Length"]))
+		        self.send_error(504)
+		        answers.append(self.path)
+		answers, server = [], http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Late)
+		while len(answers) < 4:
+		    server.handle_request()
+	END
+	daemon "$1"
+	start_gateway
+}
+
+token_gets() { [ "$(curl -s -o /dev/null -w '%{http_code}' -u "any:$1" "$(<url)/v1/openapi.json")" = "$2" ]; } # TOKEN STATUS
+
+# rotate FILE COMMAND...: replaces the token at the gateway and in the sender's FILE, which COMMAND reloads.
+rotate() {
+	local new line
+	new=$(openssl rand -hex 32) line=$(<tokens)
+	echo "${line/"$token"/$new}" >>tokens
+	kill -HUP "$gateway_pid"
+	eventually token_gets "$new" 200
+	sed -i "s/$token/$new/" "$1"
+	"${@:2}"
+	sed -i 1d tokens
+	kill -HUP "$gateway_pid"
+	eventually token_gets "$token" 401
 }
 
 @test "a plain body is stored byte for byte, as one record, as lines or as a job" {
@@ -132,7 +170,14 @@ sender() {
 	post 200 stream/s/append.raw x '{"offset":0,*'
 }
 
-@test "Alertmanager posts an alert with Basic authentication" {
+# fire FIRST LAST: instances of one alert, of which 300 together exceed the size of a record.
+fire() {
+	seq "$1" "$2" | jq -s 'map({labels: {alertname: "Down", instance: "\(.)"}, annotations: {description: ("down " * 800)}})' |
+		curl -sf "http://$address/api/v2/alerts" -H 'Content-Type: application/json' -d @-
+}
+has_alerts() { records alerts -F raw | jq -r '.alerts[].labels.instance' | sort -nu | cmp - <(seq "$1"); } # COUNT
+
+@test "Alertmanager delivers every alert of a flood, through an outage and a new token" {
 	daemon 'stream alerts --keep 1G'
 	sender prometheus-alertmanager alertmanager.yml write:stream/alerts
 	sed -i 's/receiver: mosaik/&, group_wait: 0s/' alertmanager.yml
@@ -144,24 +189,43 @@ sender() {
 	background unshare -rm sh -c 'mount --bind "$0" /usr/share && exec "$@"' "$share" \
 		prometheus-alertmanager --config.file alertmanager.yml --storage.path state --web.listen-address "$address" \
 		--cluster.listen-address '' 2>sender.err
-	eventually curl -sf "http://$address/api/v2/alerts" -H 'Content-Type: application/json' -d '[{"labels":{"alertname":"Fire"}}]'
-	eventually has_record alerts Fire
-	[ "$(records alerts -F raw | jq -r '.alerts[0].labels.alertname')" = Fire ]
+	eventually curl -sf "http://$address/-/ready"
+	fire 1 300
+	eventually has_alerts 300
+	outage 'stream alerts --keep 1G' fire 301 301
+	eventually has_alerts 301
+	rotate alertmanager.yml curl -sf -X POST "http://$address/-/reload"
+	fire 302 302
+	eventually has_alerts 302
 }
 
-@test "syslog-ng posts batches of lines" {
+log_lines() { seq -f 'line %g' "$1" "$2" | logger --socket-errors=on -u log -t app; } # FIRST LAST
+has_lines() { records logs | jq -r 'select(.program == "app").message[5:]' | awk '!seen[$0]++' | cmp - <(seq "$1"); } # COUNT
+reload_syslog_ng() { kill -HUP "$sender_pid" && eventually grep -q 'reload finished' sender.err; }
+
+@test "syslog-ng delivers each message as one record with its program, through an outage and a new token" {
 	daemon 'stream logs --keep 1G'
 	sender syslog-ng syslog-ng.conf write:stream/logs
-	seq -f 'line %g' 2500 >input
 	{
 		echo '@version: current'
+		echo 'options { time-reopen(1); use-dns(no); };'
 		cat syslog-ng.conf
-		echo "log { source { file(\"$PWD/input\" flags(no-parse)); }; destination(d_mosaik); flags(flow-control); };"
+		echo "log { source { unix-dgram(\"$PWD/log\"); }; destination(d_mosaik); flags(flow-control); };"
 	} >all.conf
 	modules=$(compgen -G "$(command -v syslog-ng).d/usr/lib/syslog-ng/*/") || true
-	background syslog-ng ${modules:+--module-path "$modules"} -F --no-caps -f all.conf -R persist -p pid -c control 2>sender.err
-	eventually has_records logs 2500
-	records logs | cut -d ' ' -f 3- | cmp - input
+	background syslog-ng ${modules:+--module-path "$modules"} -eF --no-caps -f "$PWD/all.conf" -R persist -p pid -c control \
+		2>sender.err
+	sender_pid=$pid
+	message=$'Traceback:\n  File "café"\nValueError'
+	eventually logger --socket-errors=on -u log -t shop --id=42 "$message"
+	log_lines 1 1500
+	eventually has_lines 1500
+	[ "$(records logs -c 1 | jq -r '"\(.program) \(.pid) \(.message)"')" = "shop 42 $message" ]
+	outage 'stream logs --keep 1G' log_lines 1501 1510
+	eventually has_lines 1510
+	rotate all.conf reload_syslog_ng
+	log_lines 1511 1520
+	eventually has_lines 1520
 }
 
 has_scraped() { curl -sf "http://$1/api/v1/query?query=mosaik_gateway_open_requests" | jq -e '.data.result[0]'; }

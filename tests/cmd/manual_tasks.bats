@@ -130,11 +130,14 @@ check_failed_export_and_import_destroy_nothing() {
 }
 
 has_messages() { mosaik-consume logs --from begin --to end | sed -n 's/.* app line //p' | cmp - <(seq "$1"); } # COUNT
+has_traceback() { mosaik-consume logs --from begin --to end | grep -F 'shop[42]: Traceback:#012ValueError'; }
 
-@test "mosaik-guide(7): rsyslog ships its messages, also across a log rotation and a restart" {
+@test "mosaik-guide(7): rsyslog ships its messages, also across a log rotation, a restart and an outage" {
 	command -v rsyslogd >/dev/null || skip "needs rsyslogd"
-	local modules count producer
-	ready mosaik-bootstrap --pool -q >/dev/null
+	local modules count producer daemon address
+	address=$(free_address)
+	ready mosaik-bootstrap --pool -q -b "$address" >/dev/null
+	daemon=$pid
 	mosaik-stream create logs -W "$(scaled 60)"
 	# rsyslog passes no environment. This script supplies the test's own, in place of mosaik.conf(5).
 	{ echo '#!/bin/bash' && export -p && echo 'echo $$ >>'"$PWD"'/producers; exec mosaik "$@"'; } >program
@@ -142,10 +145,12 @@ has_messages() { mosaik-consume logs --from begin --to end | sed -n 's/.* app li
 	{
 		echo "global(workDirectory=\"$PWD\" processInternalMessages=\"on\" net.enableDNS=\"off\")"
 		echo "module(load=\"imfile\") input(type=\"imfile\" file=\"$PWD/input\" tag=\"app\")"
+		echo "module(load=\"imuxsock\" SysSock.Use=\"off\") input(type=\"imuxsock\" socket=\"$PWD/log\")"
 		sed -n '/^# \/etc\/rsyslog/,/^```$/{/^```/!p}' "$guide" | sed "s|/bin/mosaik|$PWD/program|; s|/var/spool|$PWD|"
 	} >rsyslog.conf
 	modules=$(compgen -G "$(command -v rsyslogd).d/usr/lib/*/rsyslog") || true
 	for count in 1000 2000; do
+		[ "$count" = 1000 ] || { kill "$pid" && status_of "$pid"; }
 		seq -f 'line %g' $((count - 999)) $((count - 500)) >>input
 		background rsyslogd ${modules:+-M "$modules"} -n -f "$PWD/rsyslog.conf" -i NONE 2>>rsyslog.err
 		eventually has_messages $((count - 500))
@@ -154,7 +159,11 @@ has_messages() { mosaik-consume logs --from begin --to end | sed -n 's/.* app li
 		seq -f 'line %g' $((count - 499)) "$count" >>input
 		eventually has_messages "$count"
 		[ "$(tail -n 1 producers)" = "$producer" ]
-		kill "$pid"
-		status_of "$pid"
 	done
+	kill -KILL "$daemon"
+	eventually logger --socket-errors=on -u log -t shop --id=42 $'Traceback:\nValueError'
+	eventually grep -rq ValueError logs
+	ready mosaik-bootstrap --pool -q -b "$address" >/dev/null
+	eventually has_traceback
+	eventually has_messages 2000
 }

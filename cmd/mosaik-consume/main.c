@@ -6,6 +6,7 @@
 
 #include "cmd/mosaik-consume/commands.h"
 #include "cmd/mosaik-consume/filter.h"
+#include "cmd/mosaik-consume/into.h"
 #include "cmd/mosaik-consume/mismatch.h"
 #include "cmd/mosaik-consume/notices.h"
 #include "cmd/mosaik-consume/printer.h"
@@ -324,6 +325,20 @@ static void start(struct consume_program *program, size_t count, char **stream, 
 	session_ready(session);
 }
 
+static int run(struct consume_program *program, size_t count, char **stream, char **argv)
+{
+	start(program, count, stream, argv);
+	int status = session_run(&program->session);
+
+	consume_fini(&program->machine);
+	refusals_free(&program->refusals);
+	buffer_fini(&program->criteria);
+	rule_free(&program->rule);
+	memory_free(program->slot);
+	memory_free(program->notes);
+	return status;
+}
+
 int main(int argc, char **argv)
 {
 	struct consume_program program = {.settings = settings_defaults};
@@ -339,15 +354,11 @@ int main(int argc, char **argv)
 	record_argument_check_placeholder(argv + last, program.settings.style.argument);
 	if (program.settings.cursor.offset > 0 && last - first > 1)
 		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);
-	start(&program, (size_t)(last - first), argv + first, argv + last);
-	int status = session_run(&program.session);
+	if (program.settings.into && last - first > 1)
+		usage_error("a stage has one source, but %d are given; to merge streams, run a stage for each", last - first);
+	int status = program.settings.into ? into_run(&program.settings, argv[first], argv + last)
+					   : run(&program, (size_t)(last - first), argv + first, argv + last);
 
-	consume_fini(&program.machine);
-	refusals_free(&program.refusals);
-	buffer_fini(&program.criteria);
-	rule_free(&program.rule);
-	memory_free(program.slot);
-	memory_free(program.notes);
 	options_free(&command, &program.settings);
 	return status;
 }

@@ -11,6 +11,7 @@
 #include "program/options/setting_text.h"
 #include "io/locate/tunnel.h"
 #include "io/os/host.h"
+#include "streams/ledger/stage_wire.h"
 
 #include "program/consumers/group_options.h"
 
@@ -26,6 +27,11 @@ static const struct option_row rows[] = {
 		"with --share: put this address into the code"},
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N records"},
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records in the consumer group NAME"},
+	{0, "into", OPTION_TEXT, FIELD(into, const char *), "TARGET", NULL, "with --as: append the output to the stream TARGET"},
+	{0, "into-code-file", OPTION_TEXT, FIELD(into_network.code_file, const char *), "FILE", NULL,
+		"TARGET is in the network of the code in FILE"},
+	{0, "into-network-file", OPTION_TEXT, FIELD(into_network.network_file, const char *), "FILE", NULL,
+		"TARGET is in the network that FILE describes"},
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "with --as: keep order by FIELD"},
 	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "with --as: run all records in order"},
 	{0, "attempts", OPTION_POSITIVE_OR_INF, FIELD(attempts, uint64_t), "N", NULL, "with --as: try a record up to N times, or inf"},
@@ -81,7 +87,12 @@ static const struct option_row rows[] = {
 
 static const struct option_modes modes[] = {
 	{"advertise", .only_with = "share"},
-	{"ordered order-by attempts backoff batch reject-on keep-stderr prefetch", .only_with = "as"},
+	{"into-code-file into-network-file", .only_with = "into"},
+	{"into ordered order-by attempts backoff batch reject-on keep-stderr prefetch", .only_with = "as"},
+	{"ordered order-by prefetch persistent persistent-json arg reply", .not_with = "into",
+		.advice = "a stage passes batches on stdin, and keeps their order"},
+	{"end min-producers producer producer-tag max-rtt max-record ack no-sync no-names", .not_with = "into"},
+	{"framing null json", .not_with = "COPY", .advice = "the records keep their framing"},
 	{"ordered order-by", .only_with = "CMD", .advice = "a pipe does not show when a record is finished"},
 	{"reply persistent persistent-json arg job-timeout drain batch reject-on keep-stderr prefetch", .only_with = "CMD"},
 	{"ordered order-by", .not_with = "reply", .advice = "a failed request would block later ones"},
@@ -195,6 +206,22 @@ static void read_cursor(struct consume_settings *settings)
 	settings->from = (struct origin){ORIGIN_RECORD, settings->cursor.offset};
 }
 
+static void check_stage(const struct consume_settings *settings)
+{
+	enum framing framing = settings->common.framing;
+
+	if (settings->common.behind == 0)
+		options_enter_mode(&command, &settings->common, "COPY", "with --into and no command");
+	if (framing == FRAMING_RAW || framing == FRAMING_WHOLE)
+		usage_error("--into cannot be used with -F %s, which does not separate records", framing_name(framing));
+	if (settings->from.kind == ORIGIN_LAST)
+		usage_error("--from end-N cannot be used with --into; give an offset or a time");
+	if (!card_is_name(bytes_of_text(settings->as)))
+		usage_error("--as: a stage needs a printable name of at most %d bytes", ENTRY_NAME_MAX);
+	if (!stage_target_is_valid(bytes_of_text(settings->into)))
+		usage_error("--into needs a printable name of at most %d bytes", STAGE_TARGET_MAX);
+}
+
 void settings_read(struct consume_settings *settings)
 {
 	const char *variable = getenv("MOSAIK_FRAMING"), *size = getenv("MOSAIK_MAX_RECORD");
@@ -224,6 +251,8 @@ void settings_read(struct consume_settings *settings)
 		read_start(settings);
 	if (settings->to_text)
 		read_limit(settings);
+	if (settings->into)
+		check_stage(settings);
 }
 
 void settings_update_ages(const struct consume_settings *settings, msec wall, struct consumer_options *options)
@@ -305,6 +334,9 @@ static const char *const examples[] = {
 	"seq 3 | mosaik produce -R orders",
 	"mosaik consume --from begin --to end orders",
 	"mosaik consume --as billing -c 3 orders -- cat",
+	"# Transform it exactly once; the command reads many records at a time:",
+	"mosaik stream create ones",
+	"mosaik consume --as pick --into ones -c 3 orders -- sed -n /1/p",
 	NULL,
 };
 
@@ -312,7 +344,7 @@ const struct command command = {
 	.name = "mosaik-consume",
 	.usage = "[options] STREAM... [-- COMMAND...]",
 	.examples = examples,
-	.frequent = "share as from to last where end count idle parallel peer framing json",
+	.frequent = "share as into from to last where end count idle parallel peer framing json",
 	.options = rows,
 	.modes = modes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",

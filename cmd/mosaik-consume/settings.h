@@ -7,6 +7,7 @@
 #include "program/lease/command_style.h"
 #include "program/options/options.h"
 #include "program/options/stream_offset.h"
+#include "program/session/second_network.h"
 #include "program/session/transfer.h"
 #include "node/node.h"
 #include "node/cursor_check.h"
@@ -20,6 +21,8 @@ struct consume_settings {
 	struct transfer transfer;
 	uint64_t count;                /* -c: stop after this many records; 0: no limit */
 	const char *as;                /* --as; NULL: we get every record */
+	const char *into;              /* --into; NULL: this is no stage */
+	struct second_network_files into_network;
 	bool reply;                    /* what the command prints goes back */
 	const char *from_text;         /* --from; NULL: where we were, or as usual */
 	uint64_t from_run;   /* of --from RUN:OFFSET; 0: none */

@@ -43,6 +43,10 @@ void command_slot_stop(struct command_slot *slot)
 
 void command_slot_fini(struct command_slot *slot)
 {
+	if (slot->child != NULL)
+		child_stop(slot->child, 0);
+	child_free(slot->child);
+	slot->child = NULL;
 	lease_supervisor_close(&slot->leased);
 	persistent_command_free(slot->persistent);
 	slot->persistent = NULL;

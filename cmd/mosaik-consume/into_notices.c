@@ -1,0 +1,156 @@
+/* into_notices.c - the messages of a stage. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cmd/mosaik-consume/into_internal.h"
+#include "core/wire/advice.h"
+
+static constexpr size_t TEXT_SIZE = 2 * ADVICE_SIZE + 512;
+
+static const char *describe_hold(const struct into_program *program, const struct stage_answer *answer, char text[TEXT_SIZE])
+{
+	const char *source = program->stream[STAGE_SOURCE], *group = program->settings->as;
+	char offset[24];
+
+	snprintf(offset, sizeof offset, "%" PRIu64, answer->offset);
+	if (answer->verdict == STAGE_BLOCKED)
+		snprintf(text, TEXT_SIZE, "record %s has failed, and blocks the stage; run %s or %s", offset,
+			ADVICE("mosaik stream retry %s %s %s", source, group, offset),
+			ADVICE("mosaik stream dismiss %s %s %s", source, group, offset));
+	else if (answer->verdict == STAGE_PAUSED)
+		snprintf(text, TEXT_SIZE, "the stage is paused until %s", ADVICE("mosaik stream resume %s %s", source, group));
+	else
+		snprintf(text, TEXT_SIZE, "record %s waits for its next attempt", offset);
+	return text;
+}
+
+static void print_verdict(const struct into_program *program, const struct stage_answer *answer)
+{
+	char text[TEXT_SIZE];
+
+	if (answer->verdict == STAGE_BLOCKED || answer->verdict == STAGE_PAUSED)
+		warn("%s", describe_hold(program, answer, text));
+	else if (answer->verdict == STAGE_STANDBY)
+		inform("another process has the lease of stage '%s'; standing by", program->settings->as);
+	else if (answer->verdict == STAGE_PROCEED && program->stage.reporter.verdict == STAGE_STANDBY)
+		inform("taking over stage '%s' at offset %" PRIu64, program->settings->as, answer->offset);
+}
+
+static void report_other_group(const struct into_program *program, const struct stage_answer *answer)
+{
+	const char *source = program->stream[STAGE_SOURCE], *group = program->settings->as;
+
+	if (answer->target.size == 0)
+		report("usage", nullptr, "consumer group '%s' of stream '%s' is not a stage; give --as another name", group,
+			source);
+	else if (bytes_equal(answer->target, program->stage.options.target))
+		report("usage", nullptr, "stage '%s' of stream '%s' has another filter; give the same one, or use another name",
+			group, source);
+	else
+		report("usage", nullptr, "stage '%s' of stream '%s' writes into '%.*s'; give --as another name", group, source,
+			(int)answer->target.size, (const char *)answer->target.data);
+}
+
+static void report_refusal(const struct into_program *program, const struct stage_answer *answer)
+{
+	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
+	const char *group = program->settings->as;
+	char first[24];
+
+	snprintf(first, sizeof first, "%" PRIu64, answer->first);
+	if (answer->verdict == STAGE_MISSED)
+		report("missed", nullptr,
+			"stream '%s' has deleted the records from offset %" PRIu64
+			" to %s, and '%s' lacks their output; to continue without them, run %s",
+			source, answer->offset, first, target, ADVICE("mosaik stream rewind %s %s %s", source, group, first));
+	else if (answer->verdict == STAGE_FORKED)
+		report("rolled-back", nullptr,
+			"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
+			" whose output is in '%s'; choose where to continue with %s",
+			source, program->stage.mark.offset, target,
+			ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name));
+	else if (answer->verdict == STAGE_OTHER_GROUP)
+		report_other_group(program, answer);
+	else if (answer->verdict == STAGE_NO_GROUP)
+		report("no-group", nullptr, "stream '%s' deletes finished records, so create the stage's group first with %s",
+			source, ADVICE("mosaik stream create-group %s %s --into %s", source, group, target));
+	else if (answer->verdict == STAGE_NO_ROOM)
+		report("full", nullptr, "stream '%s' has no room for another consumer group; delete an unused one", source);
+	else
+		report("missed", nullptr, "--from is past the end of stream '%s', or records from there on were deleted",
+			source);
+}
+
+static void print_failure(const struct stage_notice *notice)
+{
+	struct bytes error = notice->failure->error;
+
+	warn("an attempt at record %" PRIu64 " has failed with status %d%s%.*s", notice->offset, notice->failure->status,
+		error.size > 0 ? ": " : "", (int)error.size, error.size > 0 ? (const char *)error.data : "");
+}
+
+static void print_outage(struct into_program *program, const struct stage_notice *notice)
+{
+	struct remote *remote = program->remote[notice->side];
+	char hint[REMOTE_HINT_SIZE], text[TEXT_SIZE];
+	bool is_unlisted = remote_unlisted(remote, hint) != nullptr;
+
+	(void)remote_report_refusal(remote);
+	snprintf(text, sizeof text, "stream '%s' has no reachable leader%s%s", program->stream[notice->side],
+		is_unlisted ? ": no node serves a replicated stream of that name" : ", or awaits a restore",
+		is_unlisted ? hint : "");
+	if (notice->kind == STAGE_NOTICE_OUTAGE) {
+		warn("%s; waiting", text);
+		return;
+	}
+	report("no-leader", nullptr, "%s", text);
+	program->failed_side = notice->side;
+}
+
+void into_notices_print(void *self, const struct stage_notice *notice)
+{
+	struct into_program *program = self;
+	const char *target = program->stream[STAGE_TARGET];
+	char text[TEXT_SIZE];
+
+	switch (notice->kind) {
+	case STAGE_NOTICE_VERDICT:
+		print_verdict(program, notice->answer);
+		break;
+	case STAGE_NOTICE_WENT_BACK:
+		warn("stream '%s' has lost records, or its mark was reset; the stage goes back to offset %" PRIu64, target,
+			notice->offset);
+		break;
+	case STAGE_NOTICE_RECORD_FAILED:
+		print_failure(notice);
+		break;
+	case STAGE_NOTICE_TARGET_FULL:
+		warn("stream '%s': its quota is reached, or the disks of its replicas are full; waiting for space", target);
+		break;
+	case STAGE_NOTICE_OUTAGE:
+	case STAGE_NOTICE_UNREACHABLE:
+		print_outage(program, notice);
+		break;
+	case STAGE_NOTICE_REFUSED:
+		report_refusal(program, notice->answer);
+		break;
+	case STAGE_NOTICE_WITHHELD:
+		report(notice->answer->verdict == STAGE_BLOCKED ? "blocked" : "busy", nullptr, "--idle has expired, but %s",
+			describe_hold(program, notice->answer, text));
+		break;
+	case STAGE_NOTICE_DAMAGED:
+		report("damaged", nullptr, "no replica of stream '%s' can read record %" PRIu64 "; see mosaik-recovery(7)",
+			program->stream[STAGE_SOURCE], notice->offset);
+		break;
+	case STAGE_NOTICE_MARKS_FULL:
+		report("full", nullptr, "stream '%s' " STREAM_MARKS_ARE_FULL, target, STREAM_MARKS_MAX);
+		break;
+	case STAGE_NOTICE_REQUEST_FAILED:
+		(void)(notice->error == ERROR_MALFORMED ? remote_malformed()
+							: remote_outcome(program->remote[notice->side], notice->error));
+		break;
+	case STAGE_NOTICE_EXPIRED:
+		report("deadline", nullptr, "the timeout (-W) expired");
+		break;
+	}
+}

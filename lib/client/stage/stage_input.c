@@ -1,0 +1,109 @@
+/* stage_input.c - see stage_input.h. */
+#include "client/stage/stage_input.h"
+
+#include "core/base/memory.h"
+
+static struct stage_chunk *chunk_of(const struct stage_input *input, struct list *node)
+{
+	return node == &input->chunks ? nullptr : LIST_OF(node, struct stage_chunk, place);
+}
+
+static void free_chunk(struct stage_chunk *chunk)
+{
+	list_remove(&chunk->place);
+	blob_drop(chunk->message);
+	stamp_drop(&chunk->stamp);
+	memory_free(chunk->metadata);
+	memory_free(chunk);
+}
+
+static void enter_chunk(struct stage_input *input, struct stage_chunk *chunk)
+{
+	input->current = chunk;
+	input->rest = chunk ? chunk->records : bytes_of(nullptr, 0);
+	input->cursor = chunk ? chunk->first : input->end;
+}
+
+void stage_input_init(struct stage_input *input, uint64_t offset)
+{
+	*input = (struct stage_input){.uncredited = &input->chunks, .cursor = offset, .end = offset};
+	list_init(&input->chunks);
+}
+
+void stage_input_fini(struct stage_input *input)
+{
+	LIST_EACH_SAFE (node, after, &input->chunks)
+		free_chunk(chunk_of(input, node));
+	stage_input_init(input, 0);
+}
+
+void stage_input_add(struct stage_input *input, msec now, const struct streams_fact *batch, void *metadata)
+{
+	struct stage_chunk *chunk = memory_new(sizeof *chunk);
+
+	ASSERT(batch->sequence == input->end && batch->count > 0);
+	*chunk = (struct stage_chunk){.first = batch->sequence,
+		.end = batch->sequence + batch->count,
+		.message = batch->message,
+		.records = batch->records,
+		.stamp = stamp_keep(&batch->stamp),
+		.forms = batch->about.forms,
+		.metadata = metadata,
+		.link = batch->link,
+		.arrived_at = now};
+	list_append(&input->chunks, &chunk->place);
+	input->end = chunk->end;
+	input->unread += chunk->records.size;
+	if (input->uncredited == &input->chunks)
+		input->uncredited = &chunk->place;
+	if (!input->current)
+		enter_chunk(input, chunk);
+}
+
+void stage_input_advance(struct stage_input *input, uint64_t count, size_t size)
+{
+	ASSERT(input->current && size <= input->rest.size && count <= input->current->end - input->cursor);
+	input->cursor += count;
+	input->unread -= size;
+	input->rest = bytes_of(input->rest.data + size, input->rest.size - size);
+	if (input->cursor == input->current->end)
+		enter_chunk(input, chunk_of(input, input->current->place.next));
+}
+
+void stage_input_rewind(struct stage_input *input, uint64_t offset)
+{
+	input->unread = 0;
+	LIST_EACH_OF (const struct stage_chunk, chunk, place, &input->chunks)
+		input->unread += chunk->records.size;
+	enter_chunk(input, chunk_of(input, input->chunks.next));
+	ASSERT(input->cursor <= offset && offset <= input->end);
+	while (input->current && input->current->end <= offset)
+		stage_input_advance(input, input->current->end - input->cursor, input->rest.size);
+	while (input->cursor < offset) {
+		struct bytes after = input->rest, record;
+
+		(void)records_next(&after, &record);
+		stage_input_advance(input, 1, input->rest.size - after.size);
+	}
+}
+
+void stage_input_release(struct stage_input *input, uint64_t offset)
+{
+	ASSERT(offset <= input->cursor);
+	LIST_EACH_SAFE (node, after, &input->chunks) {
+		if (node == input->uncredited || chunk_of(input, node)->end > offset)
+			return;
+		free_chunk(chunk_of(input, node));
+	}
+}
+
+/* What the link's window has delivered beyond the limit is unread too, so credit resumes only when that is used up. */
+const struct stage_chunk *stage_input_credit(struct stage_input *input, size_t read_ahead)
+{
+	const struct stage_chunk *chunk = chunk_of(input, input->uncredited);
+
+	if (!chunk || (chunk->end > input->cursor && input->unread > read_ahead))
+		return nullptr;
+	input->uncredited = input->uncredited->next;
+	return chunk;
+}

@@ -1,0 +1,239 @@
+/* stage_target.c - reads the mark, and appends the batches in order. A query of the mark is never in flight with an append. */
+#include "client/stage/stage_internal.h"
+
+static constexpr uint64_t TRY_EVERY = 8; /* batches, after as many that did not compress */
+
+static struct stage_mark mark_after(const struct stage *stage, const struct stage_batch *batch)
+{
+	return (struct stage_mark){stage->run, batch->end};
+}
+
+/* The target starts a new input at a new id, so the id depends only on the input, and not on this process. */
+static struct id publisher_of(const struct stage *stage, enum record_form form, uint64_t input_start)
+{
+	struct id key = stream_mark_key(stage->options.mark_name);
+	uint8_t input[9] = {(uint8_t)form};
+
+	bytes_put_be64(input + 1, input_start);
+	return id_derive(&key, bytes_of(input, sizeof input));
+}
+
+static bool compress(struct stage_appender *appender, struct stream_batch *batch)
+{
+	bool is_tried = appender->incompressible < TRY_EVERY || appender->incompressible % TRY_EVERY == 0;
+	bool is_compressed = is_tried && stream_batch_compress(batch, &appender->compressed);
+
+	appender->incompressible = is_compressed ? 0 : appender->incompressible + 1;
+	return is_compressed;
+}
+
+static void encode(struct stage *stage, struct stage_batch *batch)
+{
+	const struct stage_batch *before = stage_batch_at(stage, batch->place.prev);
+	struct stage_mark expected = before ? mark_after(stage, before) : stage->mark;
+	struct stream_command command = {.kind = STREAM_APPEND_STAGED,
+		.id = publisher_of(stage, batch->form, batch->input_start),
+		.version = batch->form,
+		.expected = expected.offset,
+		.expected_run = expected.run,
+		.mark = {.name = stage->options.mark_name, .number = batch->end, .run = stage->run},
+		.batch = {.count = batch->count,
+			.produced = batch->stamp.produced,
+			.again = batch->stamp.again,
+			.origin = batch->stamp.origin ? stamp_origin_claim(blob_bytes(batch->stamp.origin))
+						      : stage->options.origin,
+			.records = buffer_bytes(&batch->records)}};
+
+	batch->is_compressed = batch->count > 0 && !batch->stays_plain && compress(&stage->appender, &command.batch);
+	stream_command_encode(&command, &batch->command);
+}
+
+static uint64_t propose(struct stage *stage, const struct buffer *command)
+{
+	return stage_link_send(stage, STAGE_TARGET,
+		&(struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true, .bytes = buffer_bytes(command)});
+}
+
+static void ask_for_mark(struct stage *stage)
+{
+	buffer_clear(&stage->scratch);
+	stream_query_encode(&(struct stream_query){STREAM_QUERY_MARKS, .id = stream_mark_key(stage->options.mark_name)},
+		&stage->scratch);
+	stage->appender.asked_after = stage->reporter.answers;
+	stage->appender.mark_ticket = stage_link_send(stage, STAGE_TARGET,
+		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&stage->scratch)});
+}
+
+/* Only a copy that certainly has the whole raw input may declare it complete. */
+bool stage_target_owes_declaration(const struct stage *stage)
+{
+	const struct form_span *forms = &stage->forms;
+
+	return stage->flow != STAGE_HALTED && stage->options.parallel == 0 && !stage->criteria &&
+		stage->options.claim.start == CLAIM_FROM_OLDEST && stage->reporter.first <= forms->start &&
+		forms->form == RECORD_FORM_RAW && forms->done == stage->mark.offset &&
+		forms->done > stage->appender.declared_end;
+}
+
+static void declare_end(struct stage *stage)
+{
+	buffer_clear(&stage->scratch);
+	stream_command_encode(&(struct stream_command){STREAM_DECLARE, publisher_of(stage, RECORD_FORM_RAW, stage->forms.start),
+				      .version = RECORD_FORM_END},
+		&stage->scratch);
+	stage->appender.declare_ticket = propose(stage, &stage->scratch);
+}
+
+void stage_target_turn(struct stage *stage)
+{
+	struct stage_appender *appender = &stage->appender;
+	bool is_quiet = stage->link[STAGE_TARGET].in_flight == 0;
+	struct stage_batch *batch;
+
+	if (appender->needs_mark) {
+		if (is_quiet)
+			ask_for_mark(stage);
+		return;
+	}
+	if (is_quiet && stage_target_owes_declaration(stage))
+		declare_end(stage);
+	while ((batch = stage_batch_at(stage, appender->unsent)) && batch->is_ready) {
+		if (appender->is_refused && appender->unsent != stage->batches.next)
+			return;
+		if (batch->command.size == 0)
+			encode(stage, batch);
+		batch->ticket = propose(stage, &batch->command);
+		if (batch->ticket == 0)
+			return;
+		appender->unsent = appender->unsent->next;
+	}
+}
+
+/* ---- results ---- */
+
+/* The target stores a batch only after all earlier ones. */
+static void confirm(struct stage *stage, struct stage_mark mark)
+{
+	struct stage_batch *batch;
+
+	while ((batch = stage_batch_at(stage, stage->batches.next)) && batch->end <= mark.offset) {
+		stage->records += batch->taken;
+		stage->bytes += batch->size;
+		stage->appended += batch->count;
+		if (batch->taken > 0)
+			stage->active_at = stage->now;
+		stage_batches_free(stage, batch);
+	}
+	stage->mark = mark;
+	stage->position = mark.offset;
+	stage->appender.is_refused = false;
+	stage_link_note_progress(stage, STAGE_TARGET);
+}
+
+static bool is_own_mark(const struct stage *stage, struct stage_mark mark)
+{
+	LIST_EACH_OF (const struct stage_batch, batch, place, &stage->batches) {
+		if (batch->command.size == 0)
+			break;
+		if (stage_mark_equal(mark_after(stage, batch), mark))
+			return true;
+	}
+	return false;
+}
+
+/* The answer to a report of the earlier mark must not start the stage. */
+static void adopt_mark(struct stage *stage, struct stage_mark mark)
+{
+	if (mark.offset < stage->mark.offset)
+		stage_notify(stage, (struct stage_notice){STAGE_NOTICE_WENT_BACK, .offset = mark.offset});
+	stage_halt(stage);
+	stage->mark = mark;
+	stage->position = mark.offset;
+	stage->failure.is_pending = false;
+	stage->reporter.is_accepted = false;
+	stage->reporter.ticket = 0;
+	stage_source_report_within(stage, 0);
+}
+
+static bool on_mark(struct stage *stage, const struct client_fact *fact)
+{
+	struct stream_marks marks;
+
+	stage->appender.mark_ticket = 0;
+	if (fact->reason != OK)
+		return false;
+	if (stream_marks_decode(fact->bytes, &marks) != OK) {
+		stage_fail_request(stage, STAGE_TARGET, ERROR_MALFORMED);
+		return false;
+	}
+	struct stream_mark stored = stream_marks_take(&marks);
+	struct stage_mark mark = {stored.run, stored.number};
+
+	if (is_own_mark(stage, mark))
+		confirm(stage, mark);
+	else if (!stage_mark_equal(mark, stage->mark))
+		adopt_mark(stage, mark);
+	stage->appender.needs_mark = false;
+	stage->appender.read_after = stage->appender.asked_after;
+	const struct stage_batch *first = stage_batch_at(stage, stage->batches.next);
+
+	if (!first || first->command.size == 0) /* otherwise, only a stored batch is progress */
+		stage_link_note_progress(stage, STAGE_TARGET);
+	return true;
+}
+
+static bool on_append_result(struct stage *stage, struct stage_batch *batch, const struct client_fact *fact)
+{
+	struct stream_result result;
+
+	batch->ticket = 0;
+	stage->appender.is_refused = true;
+	if (batch->is_compressed && stream_result_refuses_compression(fact->reason, fact->bytes)) {
+		batch->stays_plain = true;
+		buffer_clear(&batch->command);
+		encode(stage, batch);
+		return false;
+	}
+	if (fact->reason != OK && fact->reason != ERROR_MALFORMED)
+		return false;
+	if (fact->reason != OK || stream_result_decode(fact->bytes, &result) != OK || result.kind == STREAM_INVALID) {
+		stage_fail_request(stage, STAGE_TARGET, ERROR_MALFORMED);
+		return false;
+	}
+	if (result.kind == STREAM_OVER_LIMIT)
+		stage_fail(stage, STAGE_EXIT_DATA, (struct stage_notice){.kind = STAGE_NOTICE_MARKS_FULL});
+	else if (result.kind == STREAM_APPLIED)
+		confirm(stage, mark_after(stage, batch));
+	return result.kind == STREAM_APPLIED;
+}
+
+bool stage_target_on_result(struct stage *stage, const struct client_fact *fact)
+{
+	struct stage_appender *appender = &stage->appender;
+
+	if (fact->ticket == appender->mark_ticket)
+		return on_mark(stage, fact);
+	if (fact->ticket == appender->declare_ticket) {
+		appender->declare_ticket = 0;
+		if (fact->reason != OK)
+			return false;
+		appender->declared_end = u64_min(stage->forms.done, stage->mark.offset);
+		stage_link_note_progress(stage, STAGE_TARGET);
+		return true;
+	}
+	LIST_EACH_OF (struct stage_batch, batch, place, &stage->batches)
+		if (batch->ticket == fact->ticket)
+			return on_append_result(stage, batch, fact);
+	if (fact->reason == OK) /* its batch was dropped, or confirmed by a later one */
+		stage_link_note_progress(stage, STAGE_TARGET);
+	return true;
+}
+
+void stage_target_reset(struct stage *stage)
+{
+	LIST_EACH_OF (struct stage_batch, batch, place, &stage->batches)
+		batch->ticket = 0;
+	stage->appender.unsent = stage->batches.next;
+	stage->appender.mark_ticket = stage->appender.declare_ticket = 0;
+	stage->appender.needs_mark = true;
+}

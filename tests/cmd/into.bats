@@ -1,0 +1,200 @@
+#!/usr/bin/env bats
+# The process of a stage: consume --into.
+# tests/run: sanitized
+# shellcheck disable=SC2154,SC2016  # bats sets $stderr; the commands are scripts
+load helper
+load pool
+
+streams() {
+	start h1
+	for name in in out "$@"; do mosaik stream create "$name" -q; done
+}
+publish() { mosaik produce --replicated "$@" in; }
+stage() { mosaik consume --as s --into out in "$@"; }
+records() { mosaik consume --to end "$@" out; }
+has_records() { [ "$(records | xargs)" = "$1" ]; }
+has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
+
+@test "a stage passes batches to its command, and continues where it stopped" {
+	streams
+	seq 20000 | publish
+	stage -c 5 -- sed s/^/x/
+	has_records 'x1 x2 x3 x4 x5'
+	stage --idle 100ms -P 3 -- sh -c 'echo >>runs; sed s/^/x/'
+	records | cmp - <(seq 20000 | sed s/^/x/)
+	[ "$(wc -l <runs)" -lt 100 ]
+	eventually has_group offset,backlog '20000 0'
+	run -1 stage --idle 100ms -- cat
+	[ -z "$output" ]
+}
+
+@test "records without output advance the stage, as do those that its filter skips" {
+	streams
+	seq 30 | publish
+	stage --prefix 1 -c 2 -- sed d
+	has_records ''
+	run -64 stage -- cat
+	stage --prefix 1 --idle 100ms -- sed p
+	has_records "$(seq 11 19 | sed p | xargs)"
+	eventually has_group offset 30
+}
+
+@test "--batch limits a batch, --batch-wait fills it, and -P keeps the order" {
+	streams
+	seq 2 | publish
+	mkfifo gate
+	background mosaik consume --as s --into out in -c 6 --batch 3 --batch-wait 1h -P 2 --stats=1h 2>stats -- \
+		sh -c 'all=$(xargs); case $all in 1*) cat gate ;; *) : >gate ;; esac; echo "$all" | tr " " -'
+	eventually has_group offset 0
+	seq 3 7 | publish
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+	has_records '1-2-3 4-5-6'
+	[[ $(<stats) == *"records=6 "*"confirmed=2 "* ]]
+	run -124 stage -W 500ms -- sh -c 'exec sleep 3600'
+	run -69 --separate-stderr mosaik consume --as t --into missing -w 0 in
+	[[ $stderr == *"error[no-leader]"*"'missing'"* ]]
+}
+
+@test "a copy keeps the bytes, the origin and the framing of its records" {
+	streams
+	head -c 3000000 /dev/urandom >file
+	publish -F raw --name sender <file
+	stage --idle 100ms
+	records >copy
+	cmp file copy
+	[ "$(records -j | jq -r .origin_host | sort -u)" = sender ]
+}
+
+@test "a failing record is found by halving, and blocks the stage until retry or dismiss" {
+	streams
+	seq 100 | publish
+	local filter='$1 == 37 || $1 == 80 { exit 3 } { print }'
+	run -65 --separate-stderr stage --attempts 1 --idle 100ms -- awk "$filter"
+	[[ $stderr == *"record 36 has failed with status 3"*"error[blocked]"*"'mosaik stream dismiss in s 36'"* ]]
+	has_records "$(seq 36 | xargs)"
+	mosaik stream dismiss in s 36
+	run -65 stage --strict -- awk "$filter"
+	mosaik stream retry in s
+	stage --idle 100ms -- cat
+	has_records "$(seq 100 | grep -vx 37 | xargs)"
+}
+
+@test "output above the limit halves a batch without an attempt, and fails a single record" {
+	streams
+	{ yes 100000 | head -40 && echo 2000000 && echo 1; } | publish
+	run -65 --separate-stderr stage --idle 100ms -- \
+		sh -c 'while read -r size; do head -c "$size" /dev/zero | tr "\0" x; echo; done'
+	[[ $stderr == *"record 40 "*"exceeds"*"error[blocked]"* ]]
+	[ "$(grep -c 'an attempt' <<<"$stderr")" = 1 ]
+	[ "$(records | wc -lc | xargs)" = '40 4000040' ]
+}
+
+@test "a record that would split fails, unless the framing holds it" {
+	streams
+	printf 'a\0b\nc\0d\0' | publish -0
+	run -65 --separate-stderr stage --idle 100ms -- cat
+	[[ $stderr == *"record 1 "*"line feed"* ]]
+	mosaik stream retry in s
+	stage -c 1 -0 -- tr b B
+	run -65 --separate-stderr stage --strict -j -- sed s/^/x/
+	[[ $stderr == *"record 2 "*"output is unreadable"* ]]
+	stage -c 1 -j -- jq -c '{data: "\(.seq)\(.data)"}'
+	records -0 | cmp - <(printf 'a\0B\nc\0002d\0')
+}
+
+@test "a command that hangs, cannot start or ignores its input stores nothing" {
+	streams
+	seq 1 | publish
+	run -127 stage -- ./missing
+	run -127 stage --keep-stderr -- ./missing
+	run -65 --separate-stderr stage --strict --job-timeout 50ms -- sh -c 'echo early; exec sleep 3600'
+	[[ $stderr == *"record 0 "*"timed out"* ]]
+	run -65 --separate-stderr stage --strict -- echo constant
+	[[ $stderr == *"record 0 "*"did not read"* ]]
+	has_records ''
+}
+
+@test "a signal discards the running batch, unless --drain lets it finish, and a standby takes over" {
+	streams
+	seq 3 | publish
+	mkfifo gate
+	background mosaik consume --as s --into out in -- sh -c 'cat; touch first; exec sleep 3600'
+	local first=$pid
+	eventually test -e first
+	background mosaik consume --as s --into out in --drain 1h -- sh -c 'touch second; cat - gate'
+	kill "$first"
+	status_of "$first"
+	[ "$exit_status" = 143 ]
+	eventually test -e second
+	has_records ''
+	kill "$pid"
+	echo 4 >gate
+	status_of "$pid"
+	[ "$exit_status" = 143 ]
+	has_records '1 2 3 4'
+}
+
+@test "stages merge streams, and one that is killed repeats nothing" {
+	streams other
+	seq 1 2 9 | publish
+	seq 2 2 10 | mosaik produce --replicated other
+	background mosaik consume --as s --into out in
+	mosaik consume --as s --into out -c 5 other
+	has_all() { [ "$(records | sort -n | xargs)" = "$(seq "$1" | xargs)" ]; }
+	eventually has_all 10
+	kill -KILL "$pid"
+	echo 11 | publish
+	stage -c 1
+	has_all 11
+}
+
+@test "a paused stage keeps its records, and deleted records stop it with the remedy" {
+	streams
+	seq 5 | publish
+	stage -c 1
+	mosaik stream pause in s
+	run -75 --separate-stderr stage --idle 100ms
+	[[ $stderr == *"error[busy]"*"paused"* ]]
+	mosaik stream resume in s
+	mosaik stream trim in 3
+	run -65 --separate-stderr stage
+	[[ $stderr == *"error[missed]"*"'mosaik stream rewind in s 3'"* ]]
+	mosaik stream rewind in s 3
+	stage -c 2
+	has_records '1 4 5'
+}
+
+@test "a stage refills a replaced target, and stops at a replaced source" {
+	streams
+	seq 3 | publish
+	stage -c 3
+	mosaik stream destroy out --force
+	mosaik stream create out -q
+	stage -c 3
+	has_records '1 2 3'
+	mosaik stream destroy in --force
+	mosaik stream create in -q
+	seq 4 9 | publish
+	run -65 --separate-stderr stage
+	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in OFFSET'"* ]]
+	mosaik stream reset-mark out s@in 4
+	stage -c 2
+	has_records '1 2 3 8 9'
+}
+
+@test "a stage refuses a loop, several sources, and the group of another consumer or target" {
+	run -64 mosaik consume --as s --into in in
+	run -64 mosaik consume --as s --into out in other
+	run -64 stage -F raw -- cat
+	run -64 stage --from end-3
+	streams other
+	seq 3 | publish
+	mosaik consume --as plain -c 1 in
+	run -64 mosaik consume --as plain --into out in
+	[[ $output == *"not a stage"* ]]
+	stage --from 2 -c 1
+	has_records 3
+	run -64 mosaik consume --as s --into other in
+	[[ $output == *"writes into 'out'"* ]]
+}

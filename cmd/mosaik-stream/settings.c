@@ -91,8 +91,7 @@ static const struct stream_row subcommands[] = {
 			 "as the string mark_str, for parsers that round numbers above 2^53."},
 		verbs_mark, 2, 2},
 	{{"marks", "STREAM", "list the named publishers and stages", .options = "local columns id"}, verbs_marks, 1, 1},
-	{{"reset-mark", "STREAM NAME [N]", "delete a mark, or set it to N", .options = "id"}, verbs_reset_mark, 2,
-		3},
+	{{"reset-mark", "STREAM NAME [N]", "delete a mark, or set it to N", .options = "id"}, verbs_reset_mark, 2, 3},
 	{{"keep", "STREAM LIMIT...", "replace the retention", .options = "force id",
 		 .page = "Replace the retention with all, or with any of a size (100G), an age (7d) and\n"
 			 "unfinished. Records beyond a size or an age are deleted, even if unread."},

@@ -34,7 +34,8 @@ static void refuse_rewind(const char *stream, const char *group, const struct co
 {
 	char target[STAGE_TARGET_MAX + 1], mark[STREAM_MARK_NAME_MAX + 1], number[24];
 
-	snprintf(target, sizeof target, "%.*s", (int)admin->group.stage.target.size, (const char *)admin->group.stage.target.data);
+	snprintf(target, sizeof target, "%.*s", (int)admin->group.stage.target.size,
+		(const char *)admin->group.stage.target.data);
 	mark[stream_mark_name_of_stage(bytes_of_text(stream), bytes_of_text(group), mark).size] = '\0';
 	snprintf(number, sizeof number, "%" PRIu64, admin->offset);
 	report("offset", NULL,

@@ -12,8 +12,8 @@ enum { RECORD_ATTEMPTS = OFFSET + 1, RECORD_STATUS, RECORD_READY_AT, RECORD_FAIL
 const struct column group_rows_columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"backlog", COLUMN_NUMBER},
 	{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {"lost", COLUMN_EXTRA_NUMBER}, {"blocked", COLUMN_EXTRA_NUMBER},
 	{"order", COLUMN_EXTRA_TEXT}, {"field", COLUMN_EXTRA_TEXT}, {"attempts", COLUMN_EXTRA_NUMBER},
-	{"backoff", COLUMN_EXTRA_TEXT}, {"delayed", COLUMN_EXTRA_NUMBER}, {"on_hold", COLUMN_EXTRA_YES_NO}, {"into", COLUMN_EXTRA_TEXT},
-	{.name = NULL}};
+	{"backoff", COLUMN_EXTRA_TEXT}, {"delayed", COLUMN_EXTRA_NUMBER}, {"on_hold", COLUMN_EXTRA_YES_NO},
+	{"into", COLUMN_EXTRA_TEXT}, {.name = NULL}};
 
 void group_rows_record_columns(bool is_delayed, enum record_row_end end, struct column out[RECORD_ROW_COLUMNS])
 {

@@ -22,8 +22,11 @@ static_assert(SHARED_RUNS_MAX << STATE_BITS <= UINT8_MAX, "a run has one byte fo
 
 enum format { FORMAT_UNKNOWN, FORMAT_PLAIN, FORMAT_WITH_MODE, FORMAT_WITH_POLICY, FORMAT_WITH_HOSTS, FORMAT_OF_STAGE };
 
-static const size_t fields_of[] = {
-	[FORMAT_PLAIN] = 9, [FORMAT_WITH_MODE] = 10, [FORMAT_WITH_POLICY] = 14, [FORMAT_WITH_HOSTS] = 15, [FORMAT_OF_STAGE] = 16};
+static const size_t fields_of[] = {[FORMAT_PLAIN] = 9,
+	[FORMAT_WITH_MODE] = 10,
+	[FORMAT_WITH_POLICY] = 14,
+	[FORMAT_WITH_HOSTS] = 15,
+	[FORMAT_OF_STAGE] = 16};
 
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record)
 {

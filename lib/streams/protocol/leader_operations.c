@@ -184,7 +184,8 @@ static bool may_have_carried_records(const struct crew *crew, msec now)
 
 static uint64_t count_running(const struct crew *crew, msec now)
 {
-	return u64_max(crew->held + crew_leases_count_running(crew), may_have_carried_records(crew, now) || crew_stage_is_running(crew));
+	return u64_max(crew->held + crew_leases_count_running(crew),
+		may_have_carried_records(crew, now) || crew_stage_is_running(crew));
 }
 
 bool leader_operate(struct producer *producer, msec now, uint64_t request, const struct group_operation *operation,

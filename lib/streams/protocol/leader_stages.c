@@ -91,7 +91,8 @@ struct group_delay crew_stage_delay(const struct crew *crew, msec now)
 	if (record != NULL && record->attempts >= GROUP_DELAY_ATTEMPTS)
 		return (struct group_delay){DELAY_RETRYING, record->offset, record->attempts};
 	if (now - stage->stalled_since >= GROUP_DELAY_AFTER)
-		return (struct group_delay){DELAY_NO_PROGRESS, position_of(crew), (uint64_t)(now - stage->stalled_since) / 1000};
+		return (struct group_delay){DELAY_NO_PROGRESS, position_of(crew),
+			(uint64_t)(now - stage->stalled_since) / 1000};
 	return (struct group_delay){.kind = DELAY_NONE};
 }
 

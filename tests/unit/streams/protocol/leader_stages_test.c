@@ -199,7 +199,8 @@ static void a_rewind_only_goes_forward_and_an_answer_awaits_its_commit(void **st
 	assert_false(bench->has_answer);
 	commit(bench);
 	assert_int_equal(bench->answer.offset, 4);
-	assert_int_equal(operate(bench, (struct group_operation){OPERATION_REWIND, .offset = 3}).verdict, OPERATION_FOLLOWS_MARK);
+	assert_int_equal(operate(bench, (struct group_operation){OPERATION_REWIND, .offset = 3}).verdict,
+		OPERATION_FOLLOWS_MARK);
 	assert_int_equal(backlog_of(bench).records, RECORDS - 4);
 }
 

@@ -246,7 +246,8 @@ static void the_mark_of_a_stage_is_gated_and_has_a_valid_name(void **unused)
 
 	(void)unused;
 	assert_int_equal(stream_state_items_needs(bytes_of(items, sizeof items)), SKILL_V0_9);
-	assert_true(bytes_equal(stream_mark_name_of_stage(bytes_of_text("logs"), bytes_of_text("g"), room), bytes_of_text("g@logs")));
+	assert_true(bytes_equal(stream_mark_name_of_stage(bytes_of_text("logs"), bytes_of_text("g"), room),
+		bytes_of_text("g@logs")));
 	while (group.size < STREAM_MARK_NAME_MAX)
 		buffer_append(&group, bytes_of_text("\u20ac"));
 	struct bytes name = stream_mark_name_of_stage(bytes_of_text("a"), buffer_bytes(&group), room);

@@ -132,11 +132,14 @@ rotate() {
 @test "simultaneous reads and claims of large records all succeed" {
 	daemon 'stream s --keep 1G'
 	gateway g
-	printf '%900000s\n' {1..40} | mosaik-produce --replicated s
-	for request in 'read {"count":1}' 'claim {"as":"g","ttl":3600,"wait":600}'; do
-		curl -sZ --no-progress-meter --parallel-immediate --unix-socket g -d "${request#* }" -o 'answer#1' \
-			"localhost/v1/stream/s/${request%% *}#[1-40]"
-		[ "$(find . -name 'answer*' -size +900000c -print -delete | wc -l)" = 40 ]
+	printf '%900000s\n' x | mosaik-produce --replicated s
+	for request in 'read {"count":1}' 'claim {"as":"gN","ttl":3600}'; do
+		body=${request#* }
+		for n in {1..30}; do
+			printf '%s\n' next unix-socket=g "max-time=$(scaled 90)" "output=answer$n" "data=${body/N/$n}" \
+				"url=localhost/v1/stream/s/${request%% *}"
+		done | sed 1d | curl -Z --no-progress-meter --parallel-immediate -K -
+		[ "$(cat answer* | jq -sc '[length, (map([.seq, .try // 1, (.data | length)]) | unique)]')" = '[30,[[0,1,900000]]]' ]
 	done
 }
 

@@ -18,6 +18,7 @@
 #include "mesh/access/host_certificate.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "consensus/member/group_annex.h"
 #include "consensus/member/group_gate.h"
 #include "consensus/member/group_role.h"
 #include "consensus/state/log_state.h"
@@ -27,6 +28,7 @@
 #define QUERY_WAIT_MAX 600000    /* msec; also ends the queries of clients that are gone, for positions that never come */
 #define TURN_AWAY_GRACE 3000     /* msec that open requests get to finish when our disk has a fault */
 #define BLOCKED_GRACE 500        /* the same with group_role_is_blocked */
+#define UNPACED_MAX (SERVED_OUTSTANDING_MAX / 4 * 3)   /* unread bytes beyond which the answers of an annex are omitted */
 
 /* ---- answering ---- */
 
@@ -401,6 +403,16 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 	return OK;
 }
 
+/*
+ * An answer of an annex may have had an effect, such as a lease, so it cannot wait and be computed again. If it would overflow
+ * the link, the client resends that one request. Closing the link would lose all its answers, and again after each resend.
+ */
+static bool must_omit(const struct request *request, const struct group_fact *fact)
+{
+	return fact->kind == GROUP_ANSWER && fact->bytes && group_annex_exists(request->hosted->group) &&
+		request->served->link->outstanding + blob_size(fact->bytes) > UNPACED_MAX;
+}
+
 void served_answer(struct groups *groups, msec now, const struct group_fact *fact, struct outbox *out)
 {
 	struct request_node *node = request_table_get(&groups->requests, fact->ticket);
@@ -421,7 +433,9 @@ void served_answer(struct groups *groups, msec now, const struct group_fact *fac
 		request->served->session.refusal = fact->reason;   /* the commands behind it get the true cause */
 	if (request->served && request->is_chained)
 		track_chain(request->served, fact->reason);
-	if (request->served)
+	if (request->served && must_omit(request, fact))
+		answer(request->served, request->theirs, ERROR_INDETERMINATE, out);
+	else if (request->served)
 		served_reply(request->served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = request->theirs,
 			.outcome = fact->reason, .position = fact->position,
 			.bytes = fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0)}, out);

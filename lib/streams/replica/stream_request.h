@@ -9,7 +9,7 @@
  *
  *      ERROR_OLDER_MEMBER    a replica of 0.8 has not had its `end-upgrade`
  *      ERROR_NOT_ALLOWED     this replica only reads
- *      ERROR_INDETERMINATE   the leader has changed, or has not replied within STREAM_REQUEST_TIMEOUT
+ *      ERROR_INDETERMINATE   the leader has changed or has not replied within STREAM_REQUEST_TIMEOUT, or the link is full
  */
 #ifndef REPLICATED_STREAM_REQUEST_H
 #define REPLICATED_STREAM_REQUEST_H

@@ -81,8 +81,8 @@ static bool count_in_token(struct gateway *gateway, struct caller *caller, struc
 	size_t share = three_quarters(gateway->settings.requests_max);
 
 	if (load_of(gateway, caller) >= share)
-		return api_fail(error, 503, "busy", "this token has reached its limit of %zu open requests (3/4 of --max-requests)",
-			share);
+		return api_fail(error, 503, "busy",
+			"this token has reached its limit of %zu open requests (3/4 of --max-requests)", share);
 	token_load_add(&gateway->runner.load, &caller->token);
 	caller->state = CALLER_COUNTED;
 	return true;

@@ -18,6 +18,7 @@ struct group_claim_task {
 	enum { CLAIM_ASKS, CLAIM_CONFIRMS, CLAIM_CANCELS } phase;
 	struct leader_call call;
 	struct stream_lease_request request;
+	char host[ENTRY_HOST_MAX + 1]; /* room for task_holder */
 	msec sent_at; /* its first copy */
 };
 
@@ -37,6 +38,7 @@ static void begin_claim(struct task *task, struct group_claim_task *state)
 	const struct api_request *request = &task->request;
 	const struct api_value *member = request->member;
 	struct stream_claim *claim = &state->request.claim;
+	const char *host = task_holder(task, state->host);
 	uint64_t random;
 
 	key_entropy(&random, sizeof random);
@@ -51,6 +53,8 @@ static void begin_claim(struct task *task, struct group_claim_task *state)
 		.label = bytes_of_text(request->group.name),
 		.criteria = criteria_bytes(request->selection.criteria),
 		.mode = request->group.mode};
+	if (host && channel_has_capabilities(task->user.channel, SKILL_V0_9))
+		claim->host = bytes_of_text(host);
 	set_start(&request->selection.from, claim);
 	task->deadline = msec_max(task_waits_until(task), state->sent_at) + task->runner->timeout;
 }
@@ -121,8 +125,8 @@ static void refuse(struct task *task, const struct stream_lease_answer *answer)
 		api_fail(&task->error, 404, "no-group",
 			"the stream keeps unfinished records, so only create-group can create '%s'", group);
 	else if (verdict == STREAM_LEASE_CONFLICT)
-		api_fail(&task->error, 409, "mismatch", "consumer group '%s' belongs to a stage, or has another filter or order; omit those to join it",
-			group);
+		api_fail(&task->error, 409, "mismatch",
+			"consumer group '%s' belongs to a stage, or has another filter or order; omit those to join it", group);
 	else if (verdict == STREAM_LEASE_MISSED)
 		api_fail(&task->error, 410, "missed", "records since 'from' may have been deleted; 'begin' accepts that");
 	else if (verdict == STREAM_LEASE_PAST_END)

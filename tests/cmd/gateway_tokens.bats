@@ -62,6 +62,14 @@ signed() { get "$2" "$3" --data-binary "@$4" -H "X-Hub-Signature-256: sha256=$(s
 	as $ONE 200 pqueue/q/add.raw job
 	as $ONE 200 pqueue/q/claim '{"ttl":"1h"}'
 	[ "$(mosaik-pqueue ls q --running -j | jq -r .host)" = billing@web1 ]
+	as $ONE 200 stream/s/append.raw record
+	as $ONE 200 stream/s/claim '{"as":"g","ttl":"1h","wait":60}'
+	lease=$(jq -c '{lease, reject: true}' <<<"$reply")
+	as $ONE 504 stream/s/pause '{"as":"g","wait":0.1}'
+	[[ $reply == *billing@web1* ]]
+	as $ONE 200 stream/s/fail "$lease"
+	has_failed() { [ "$(mosaik-stream failed s -j | jq -r .host)" = billing@web1 ]; }
+	eventually has_failed
 }
 
 @test "a reload ends the watches and waits of a revoked token, and keeps the others" {

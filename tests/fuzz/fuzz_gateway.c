@@ -109,9 +109,11 @@ static void check_query(const char *path, const char *field)
 		if (api_request_read(path, bytes_of_text(field), &request, &error)) {
 			api_keys_describe(&request, &keys);
 			ASSERT(keys.size < API_KEYS_TEXT_MAX + 3 * API_KEY_TEXT_MAX);
-			if (api_query_read(&query, (struct api_headers){find_header, field}, &(struct token_list){0}, &request, &error))
+			if (api_query_read(&query, (struct api_headers){find_header, field}, &(struct token_list){0}, &request,
+				    &error))
 				ASSERT(i == 0 ||
-					document_read(buffer_bytes(&request.object), DOCUMENT_AS_GIVEN, &parsed, &(struct document_fault){0}));
+					document_read(buffer_bytes(&request.object), DOCUMENT_AS_GIVEN, &parsed,
+						&(struct document_fault){0}));
 			else
 				check_refusal(&error);
 		}

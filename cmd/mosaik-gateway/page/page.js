@@ -733,8 +733,10 @@ function send(route, token, headers) {
 	const timeout = new AbortController();
 
 	setTimeout(() => timeout.abort(), TIMEOUT_MS);
+	// Mosaik-Page keeps the gateway from offering Basic authentication, which would open the browser's own dialog.
 	return fetch(route, {
-		headers: token ? {...headers, Authorization: `Bearer ${token}`} : headers, cache: 'no-store', signal: timeout.signal,
+		headers: {...headers, 'Mosaik-Page': '1', ...(token ? {Authorization: `Bearer ${token}`} : {})},
+		cache: 'no-store', signal: timeout.signal,
 	}).catch(() => {
 		throw new Failure('the gateway does not answer');
 	});

@@ -6,7 +6,17 @@
 #ifndef WIRE_HTTP_HEAD_H
 #define WIRE_HTTP_HEAD_H
 
+#include <stddef.h>
+
 #define HTTP_HOST_SIZE 512
+#define HTTP_ARGUMENTS_MAX 2
+
+struct http_query {
+	size_t count; /* of its arguments */
+	struct http_argument {
+		const char *name, *value; /* not percent-decoded */
+	} argument[HTTP_ARGUMENTS_MAX]; /* the first ones */
+};
 
 /* Zero-initialise it. All strings that its functions receive are untrusted, and are borrowed for as long as it is used. */
 struct http_head {

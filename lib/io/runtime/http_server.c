@@ -437,7 +437,8 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 		exchange->phase = HTTP_PENDING;
 		exchange->polled_until = uv_now(server->options.loop) + POLL_TIME;
 		exchange->request.body = buffer_bytes(&exchange->body);
-		exchange->request.sent_body = buffer_bytes(exchange->request.head.is_gzip ? &exchange->compressed : &exchange->body);
+		exchange->request.sent_body = buffer_bytes(
+			exchange->request.head.is_gzip ? &exchange->compressed : &exchange->body);
 		exchange->request.is_damaged = exchange->request.head.is_gzip &&
 			!(exchange->gzip && http_gzip_is_complete(exchange->gzip));
 		drop_gzip(exchange);
@@ -457,8 +458,8 @@ static void report_outcome(const struct http_server *server, const struct http_e
 	struct http_outcome outcome = {.elapsed = uv_now(server->options.loop) - exchange->began_at};
 
 	if (!server->options.path) {
-		const void *client =
-			MHD_get_connection_info(exchange->connection->handle, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+		const void *client = MHD_get_connection_info(exchange->connection->handle, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+					     ->client_addr;
 
 		sockaddr_to_address(client, &outcome.client);
 	}

@@ -14,20 +14,12 @@
 
 #define HTTP_BUFFERED_MAX ((size_t)256 << 20) /* bytes in the request bodies of all exchanges; the same for unsent output */
 #define HTTP_HELD_MAX ((size_t)64 << 20) /* bytes of one response, for http_hold */
-#define HTTP_ARGUMENTS_MAX 2
 
 struct uv_loop_s;
 struct http_server;
 struct http_exchange;
 
 enum http_excess { HTTP_WITHIN_LIMITS, HTTP_BODY_TOO_LARGE, HTTP_BUFFERS_FULL };
-
-struct http_query {
-	size_t count; /* of its arguments */
-	struct http_argument {
-		const char *name, *value; /* not percent-decoded */
-	} argument[HTTP_ARGUMENTS_MAX]; /* the first ones */
-};
 
 struct http_request { /* borrowed during a callback */
 	const char *method;

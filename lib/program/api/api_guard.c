@@ -67,7 +67,8 @@ bool api_guard_admits(const struct token_list *tokens, const struct api_caller *
 static bool is_addition(const struct api_request *request)
 {
 	return request->action == API_DO_APPEND ||
-		(request->verb && (strcmp(request->verb->row.name, "push") == 0 || strcmp(request->verb->row.name, "add") == 0));
+		(request->verb &&
+			(strcmp(request->verb->row.name, "push") == 0 || strcmp(request->verb->row.name, "add") == 0));
 }
 
 /* Returns the name of a member with which an addition can remove or suppress the data of other callers, or NULL. */

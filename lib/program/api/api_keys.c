@@ -9,7 +9,7 @@
 #include "core/base/text.h"
 #include "stores/values/document.h"
 
-struct key_list {
+struct logged_keys {
 	struct buffer *text;
 	size_t omitted;
 };
@@ -23,7 +23,7 @@ static void put_field(const char *name, enum api_encoding encoding, struct bytes
 	buffer_append(out, bytes_of_text(json.size > API_KEY_TEXT_MAX ? "..." : ""));
 }
 
-static void add_key(struct key_list *list, enum api_encoding encoding, struct bytes json)
+static void add_key(struct logged_keys *list, enum api_encoding encoding, struct bytes json)
 {
 	if (list->text->size < API_KEYS_TEXT_MAX)
 		put_field("key", encoding, json, list->text);
@@ -35,7 +35,7 @@ void api_keys_describe(const struct api_request *request, struct buffer *out)
 {
 	const struct api_value *key = &request->member[API_KEY], *keys = &request->member[API_KEYS];
 	const struct api_value *steps = &request->member[API_STEPS], *prefix = &request->member[API_PREFIX];
-	struct key_list list = {out, 0};
+	struct logged_keys list = {out, 0};
 	struct bytes element, json;
 	char count[32];
 

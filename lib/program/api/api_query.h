@@ -7,7 +7,7 @@
 #ifndef CMD_API_QUERY_H
 #define CMD_API_QUERY_H
 
-#include "io/runtime/http_server.h"
+#include "core/wire/http_head.h"
 #include "program/api/api_guard.h"
 
 #define API_QUERY_HEADERS_MAX 32

@@ -11,6 +11,7 @@
 struct record_holder {
 	uint64_t id; /* from stream_holder_identity */
 	size_t added; /* leases so far */
+	char host[ENTRY_HOST_MAX + 1]; /* from its claim, and in no checkpoint; empty: unknown */
 	struct list leases; /* struct record_lease, in the order of the claim */
 };
 

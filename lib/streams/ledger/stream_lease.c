@@ -10,7 +10,7 @@
 #define TTL_MASK ((UINT64_C(1) << TTL_BITS) - 1)
 #define TIME_MAX (UINT64_C(1) << 60) /* msec */
 
-#define CLAIM_FIELDS 11
+#define CLAIM_FIELDS 11 /* without a host */
 #define CANCEL_FIELDS 3
 #define LEASES_FIELDS 6
 #define ANSWER_FIELDS 6
@@ -100,6 +100,8 @@ static void put_claim(struct buffer *out, const struct stream_claim *claim)
 	cbor_put_uint(out, claim->start_value);
 	cbor_put_bytes(out, claim->criteria);
 	group_mode_put(out, &claim->mode);
+	if (claim->host.size > 0)
+		cbor_put_text(out, claim->host);
 }
 
 void stream_failure_put(struct buffer *out, const struct work_failure *failure)
@@ -115,7 +117,7 @@ void stream_failure_put(struct buffer *out, const struct work_failure *failure)
 
 void stream_lease_request_encode(const struct stream_lease_request *request, struct buffer *out)
 {
-	cbor_put_array(out, fields_of(request->kind));
+	cbor_put_array(out, fields_of(request->kind) + (request->kind == STREAM_LEASE_CLAIM && request->claim.host.size > 0));
 	cbor_put_uint(out, request->kind);
 	if (request->kind > STREAM_LEASE_CANCEL) {
 		cbor_put_bytes(out, request->leases);
@@ -128,7 +130,7 @@ void stream_lease_request_encode(const struct stream_lease_request *request, str
 		put_claim(out, &request->claim);
 }
 
-static void get_claim(struct cbor *in, struct stream_claim *claim)
+static void get_claim(struct cbor *in, bool has_host, struct stream_claim *claim)
 {
 	claim->replaced = cbor_uint(in);
 	claim->label = cbor_text(in);
@@ -138,6 +140,11 @@ static void get_claim(struct cbor *in, struct stream_claim *claim)
 	claim->start_value = cbor_uint_up_to(in, claim->start >= CLAIM_FROM_AGE ? TIME_MAX : UINT64_MAX);
 	claim->criteria = cbor_bytes(in);
 	claim->mode = group_mode_get(in);
+	if (has_host) {
+		claim->host = cbor_text(in);
+		if (claim->host.size > ENTRY_HOST_MAX || !card_is_name(claim->host))
+			cbor_fail(in);
+	}
 	if (claim->count == 0 || claim->replaced == claim->holder || !card_is_name(claim->label) ||
 		!checkpoint_is_filter(claim->criteria))
 		cbor_fail(in);
@@ -170,10 +177,11 @@ static void get_leases(struct cbor *in, struct stream_lease_request *request)
 enum error stream_lease_request_decode(struct bytes encoded, struct stream_lease_request *out)
 {
 	struct cbor in;
-	size_t fields = cbor_init_list(&in, encoded, CLAIM_FIELDS);
+	size_t fields = cbor_init_list(&in, encoded, CLAIM_FIELDS + 1);
 	struct stream_lease_request read = {.kind = (enum stream_lease_kind)cbor_uint_up_to(&in, STREAM_LEASE_RELEASE)};
+	bool has_host = read.kind == STREAM_LEASE_CLAIM && fields > CLAIM_FIELDS;
 
-	if (read.kind < STREAM_LEASE_CLAIM || fields != fields_of(read.kind))
+	if (read.kind < STREAM_LEASE_CLAIM || fields != fields_of(read.kind) + has_host)
 		return ERROR_MALFORMED;
 	if (read.kind > STREAM_LEASE_CANCEL) {
 		get_leases(&in, &read);
@@ -184,7 +192,7 @@ enum error stream_lease_request_decode(struct bytes encoded, struct stream_lease
 			return ERROR_MALFORMED;
 	}
 	if (read.kind == STREAM_LEASE_CLAIM)
-		get_claim(&in, &read.claim);
+		get_claim(&in, has_host, &read.claim);
 	if (cbor_end(&in) != OK)
 		return ERROR_MALFORMED;
 	*out = read;

@@ -3,7 +3,7 @@
  *
  * A request is the body of a replica/stream_request.h. All forms are CBOR arrays.
  *
- *      CLAIM            [kind, group, holder, replaced, label, count, wait, start, start value, criteria, mode]
+ *      CLAIM            [kind, group, holder, replaced, label, count, wait, start, start value, criteria, mode, host]
  *      CANCEL           [kind, group, holder]
  *      RENEW, ACK, FAIL, RELEASE     [kind, leases, status + 1, is_rejected, delay or null, error]
  *      answer           [verdict, run, epoch, waited, count, items]
@@ -11,7 +11,7 @@
  * `items` is a byte string. It has one byte for each lease of the request, or for a claim a CBOR sequence of
  * [offset, attempts, is_again, produced, origin, content].
  *
- * The answer to a claim without records has an enum idle_reason in place of `run`.
+ * `host` is left out if it is empty. The answer to a claim without records has an enum idle_reason in place of `run`.
  *
  * Every request may arrive more than once. A holder belongs to one claim, so each new claim needs a new holder.
  */
@@ -72,6 +72,7 @@ struct stream_claim {
 	uint64_t replaced; /* a holder that is cancelled first; 0: none */
 	uint64_t count; /* at most so many records; from 1 */
 	msec wait; /* for the first record */
+	struct bytes host; /* the holder's name, which is only displayed; empty: none. The leader needs SKILL_V0_9 for one */
 	/* The rest creates a missing group. Otherwise only the filter and the order count; if set, they must match. */
 	struct bytes label; /* the group's name as text */
 	enum claim_start start;

@@ -67,6 +67,8 @@ void crew_list_running_hosts(const struct crew *crew, char list[HOST_LIST_SIZE])
 {
 	list[0] = '\0';
 	crew_leases_list_hosts(crew, list);
+	TABLE_EACH (const struct record_holder, holder, &crew->callers.leases.holders)
+		host_list_add(list, bytes_of_text(holder->host));
 	LIST_EACH_OF (const struct subscription, worker, member_place, &crew->members)
 		if (worker->held_count > 0)
 			host_list_add(list, crew_member_host(worker));

@@ -43,6 +43,7 @@ struct lease_call {
 	struct buffer renewed; /* RENEW: its leases */
 	/* CLAIM; otherwise 0. */
 	uint64_t holder, count;
+	char host[ENTRY_HOST_MAX + 1];
 	msec received_at, wait;
 	enum { CALL_IS_ANSWERED, CLAIM_IS_NEW, CLAIM_HAS_WAITED } phase; /* a claim stays new while its records are read */
 };
@@ -105,11 +106,14 @@ static void fail_lease(struct crew *crew, msec now, struct record_lease *lease, 
 	count = u64_min(count, lease->holder->added);
 	struct member_failure failed = {.failure = batch_failure(*failure, count),
 		.scope = count > 1 ? FAILED_BATCH_REST : FAILED_ALONE};
+	char host[sizeof lease->holder->host];
+
+	memcpy(host, lease->holder->host, sizeof host); /* the holder ends with its last lease */
 	struct open_record *record = end_lease(crew, lease);
 
 	record->is_suspect = false;
 	record->status = failure->status > 0 ? (uint8_t)failure->status : 0;
-	(void)crew_fail_record(crew, now, record, &failed, bytes_of(NULL, 0));
+	(void)crew_fail_record(crew, now, record, &failed, bytes_of_text(host));
 }
 
 static void release_lease(struct crew *crew, msec now, struct record_lease *lease, msec delay)
@@ -287,7 +291,7 @@ static void grant(struct crew *crew, msec now, struct lease_call *claim, struct 
 	claim->answer.count++;
 	list_remove(&record->queue);
 	record->assigned_at = now;
-	(void)begin_lease(crew, claim->holder, record);
+	memcpy(begin_lease(crew, claim->holder, record)->holder->host, claim->host, sizeof claim->host);
 	crew_limit_copy(crew, record);
 }
 
@@ -469,6 +473,8 @@ static enum stream_lease_verdict take_claim(struct crew *crew, msec now, uint64_
 
 	call->holder = claim->holder;
 	call->count = claim->count;
+	if (claim->host.size > 0)
+		memcpy(call->host, claim->host.data, claim->host.size);
 	call->received_at = now;
 	call->wait = claim->wait;
 	call->phase = CLAIM_IS_NEW;

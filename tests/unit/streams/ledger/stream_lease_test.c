@@ -43,7 +43,7 @@ static void a_claim_beyond_its_limits_is_malformed(void **state)
 		.count = STREAM_LEASES_MAX,
 		.wait = STREAM_CLAIM_WAIT_MAX,
 		.label = bytes_of_text("g")};
-	struct stream_claim bad[] = {valid, valid, valid, valid, valid, valid, valid};
+	struct stream_claim bad[] = {valid, valid, valid, valid, valid, valid, valid, valid, valid};
 
 	(void)state;
 	assert_int_equal(round_trip(&(struct stream_lease_request){STREAM_LEASE_CLAIM, .claim = valid}), OK);
@@ -54,6 +54,8 @@ static void a_claim_beyond_its_limits_is_malformed(void **state)
 	bad[4].replaced = valid.holder;
 	bad[5].label = bytes_of_text("");
 	bad[6].criteria = bytes_of_text("x");
+	bad[7].host = bytes_of_text("a\nb");
+	bad[8].host = bytes_of_text("a-host-with-65-bytes-67890123456789012345678901234567890123456789");
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
 		assert_int_equal(round_trip(&(struct stream_lease_request){STREAM_LEASE_CLAIM, .claim = bad[i]}),
 			ERROR_MALFORMED);

@@ -1,4 +1,8 @@
-/* into_internal.h - the state of a stage's process. into.c runs the loop, into_commands.c the commands, and into_notices.c prints. */
+/*
+ * into_internal.h - the state of a stage's process.
+ *
+ * into.c runs the loop, into_commands.c runs the commands, and into_notices.c prints the messages.
+ */
 #ifndef CONSUME_INTO_INTERNAL_H
 #define CONSUME_INTO_INTERNAL_H
 

@@ -51,7 +51,7 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	[ "$exit_status" = 0 ]
 	has_records '1-2-3 4-5-6'
 	[[ $(<stats) == *"records=6 "*"confirmed=2 "* ]]
-	run -124 stage -W 500ms -- sh -c 'exec sleep 3600'
+	run -124 stage -W 500ms -- sh -c 'exec tail -f /dev/null'
 	run -69 --separate-stderr mosaik consume --as t --into missing -w 0 in
 	[[ $stderr == *"error[no-leader]"*"'missing'"* ]]
 }
@@ -108,7 +108,7 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	seq 1 | publish
 	run -127 stage -- ./missing
 	run -127 stage --keep-stderr -- ./missing
-	run -65 --separate-stderr stage --strict --job-timeout 50ms -- sh -c 'echo early; exec sleep 3600'
+	run -65 --separate-stderr stage --strict --job-timeout 50ms -- sh -c 'echo early; exec tail -f /dev/null'
 	[[ $stderr == *"record 0 "*"timed out"* ]]
 	run -65 --separate-stderr stage --strict -- echo constant
 	[[ $stderr == *"record 0 "*"did not read"* ]]
@@ -119,7 +119,7 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	streams
 	seq 3 | publish
 	mkfifo gate
-	background mosaik consume --as s --into out in -- sh -c 'cat; touch first; exec sleep 3600'
+	background mosaik consume --as s --into out in -- sh -c 'cat; touch first; exec tail -f /dev/null'
 	local first=$pid
 	eventually test -e first
 	background mosaik consume --as s --into out in --drain 1h -- sh -c 'touch second; cat - gate'

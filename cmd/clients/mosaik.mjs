@@ -4,7 +4,7 @@
  *     const client = new Client(['http://a:6680', 'http://b:6680'], token);
  *     await client.call('map/conf/put', {key: 'motd', value: 'hello'});
  *
- * All durations are in seconds, as at the gateway. A whole number that a double would round is a BigInt.
+ * All durations are in seconds, as at the gateway.
  */
 import {randomInt, randomUUID} from 'node:crypto';
 import http from 'node:http';
@@ -63,16 +63,11 @@ const isTransient = error => error instanceof MosaikError && [0, 503, 504].inclu
 /** @param {unknown} error @param {string} word */
 const isError = (error, word) => error instanceof MosaikError && error.error === word;
 
-/** @param {unknown} value */
-const stringify = value =>
-	JSON.stringify(value, (_, item) => (typeof item === 'bigint' ? /** @type {any} */ (JSON).rawJSON(String(item)) : item));
-
 /** @param {Buffer} text */
-const parse = text => JSON.parse(text.toString(), (_, value, /** @type {any} */ context = {}) =>
-	(typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(context.source) ? BigInt(context.source) : value));
+const parse = text => decode(JSON.parse(text.toString()));
 
 /** @param {unknown} value */
-const toText = value => (typeof value === 'string' || value instanceof Uint8Array ? value : stringify(value));
+const toText = value => (typeof value === 'string' || value instanceof Uint8Array ? value : JSON.stringify(value));
 
 /** Bytes go into the member NAME_b64. @param {Members} members @returns {Members} */
 function encode(members) {
@@ -165,8 +160,8 @@ export class Client {
 	 */
 	async call(route, {idempotent = false, ...members} = {}) {
 		const verb = route.slice(route.lastIndexOf('/') + 1), end = now() + this.#retryFor;
-		const isNumbered = verb === 'append' && (members.id ?? members.id_by ?? members.number_by ?? members.after ?? null) !== null;
-		const mayRepeat = idempotent || isNumbered || REPEATABLE.has(verb);
+		const identity = members.id ?? members.id_by ?? members.number_by ?? members.after ?? null;
+		const mayRepeat = idempotent || (verb === 'append' && identity !== null) || REPEATABLE.has(verb);
 
 		for (let failures = 1, isUncertain = false; ; failures++) {
 			try {
@@ -235,9 +230,10 @@ export class Client {
 		for (let cursor, failures = 0; !this.stopped;) {
 			/** @type {Members[]} */
 			const pending = cursor ? [] : [{op: 'reset'}];
+			const lines = this.#exchange(`map/${name}/watch`, {...members, initial: true, cursor});
 
 			try {
-				for await (const line of this.#exchange(`map/${name}/watch`, {...members, initial: true, cursor})) {
+				for await (const line of lines) {
 					if (line.op !== 'ready')
 						pending.push(line);
 					if (line.op !== 'ready' && !line.last)
@@ -303,10 +299,11 @@ export class Client {
 			if (refusal?.status === 400 || refusal?.status === 413) // the result is too large
 				throw refusal;
 		} catch (error) {
-			const text = String(error).toWellFormed(), {read} = new TextEncoder().encodeInto(text, new Uint8Array(256));
+			const text = String(error).toWellFormed(), reject = error instanceof Reject;
+			const {read} = new TextEncoder().encodeInto(text, new Uint8Array(256));
 
 			this.#warn(`${store}: the handler has failed: ${error instanceof Error ? error.stack : text}`);
-			refusal = await this.#finish(`${store}/fail`, job, {error: text.slice(0, read), reject: error instanceof Reject});
+			refusal = await this.#finish(`${store}/fail`, job, {error: text.slice(0, read), reject});
 		}
 		if (refusal?.status === 410) // a replaced job blocks its key until it is released
 			await this.#finish(`${store}/release`, job);
@@ -323,7 +320,8 @@ export class Client {
 		} catch (error) {
 			if (!(error instanceof MosaikError))
 				throw error;
-			if (error.status !== 410 || !route.endsWith('/release'))
+			// After a lost response, the first attempt has probably ended the lease.
+			if (error.status !== 410 || (error.applied === 'no' && !route.endsWith('/release')))
 				this.#warn(`${route}: ${error.message}`);
 			return error;
 		}
@@ -335,9 +333,13 @@ export class Client {
 	 * @returns {Promise<Lease & Disposable>}
 	 */
 	async #lease(store, verb, members) {
-		const {ttl} = members, asked = now(), lease = await this.#request(`${store}/${verb}`, members), ended = new AbortController();
+		const {ttl} = members, asked = now(), lease = await this.#request(`${store}/${verb}`, members);
+		const ended = new AbortController();
 		/** @type {NodeJS.Timeout | undefined} */
-		let expiry, renewal, until = 0;
+		let expiry;
+		/** @type {NodeJS.Timeout | undefined} */
+		let renewal;
+		let until = 0;
 		const end = () => {
 			clearTimeout(expiry);
 			clearTimeout(renewal);
@@ -354,7 +356,8 @@ export class Client {
 			for (let failures = 1; !lease.signal.aborted; failures++) {
 				try {
 					// The short timeout leaves time for another gateway.
-					const sent = now(), answer = await this.#request(`${store}/renew`, {lease: lease.lease}, ttl / 4);
+					const sent = now();
+					const answer = await this.#request(`${store}/renew`, {lease: lease.lease}, ttl / 4);
 
 					return lease.signal.aborted ? undefined : extend(sent, answer);
 				} catch (error) {
@@ -392,9 +395,10 @@ export class Client {
 	 * @param {string} route @param {Members} members @param {number} [timeout]
 	 * @returns {AsyncGenerator<any, void>}
 	 */
-	async *#exchange(route, members, timeout = ANSWER_TIME + (typeof members.wait === 'string' ? WAIT_MAX : members.wait ?? 0)) {
+	async *#exchange(route, members, timeout) {
+		timeout ??= ANSWER_TIME + (typeof members.wait === 'string' ? WAIT_MAX : members.wait ?? 0);
 		const number = this.#current, {address, url, protocol, agent, socketPath} = this.#gateways[number];
-		const [kind, ...name] = route.split('/'), verb = name.pop(), body = stringify(encode(members));
+		const [kind, ...name] = route.split('/'), verb = name.pop(), body = JSON.stringify(encode(members));
 		const path = `${url.pathname.replace(/\/$/, '')}/v1/${kind}/${encodeURIComponent(name.join('/'))}/${verb}`;
 		const signal = verb === 'watch' || verb === 'acquire' ? AbortSignal.any([this.#stopping.signal]) : undefined;
 		const request = protocol.request(url, {method: 'POST', path, headers: this.#headers, agent, socketPath, signal,
@@ -410,16 +414,18 @@ export class Client {
 		});
 		try {
 			/** @type {http.IncomingMessage} */
-			const response = await new Promise((resolve, reject) => request.on('response', resolve).on('error', reject).end(body));
+			const response = await new Promise((resolve, reject) => {
+				request.on('response', resolve).on('error', reject).end(body);
+			});
 			const status = response.statusCode ?? 0;
 
 			applied = 'unknown';
 			if (status === 200 && verb === 'watch')
 				yield* readLines(response);
 			else if (status === 200)
-				yield decode(parse(await buffer(response)));
+				yield parse(await buffer(response));
 			else if (response.headers['content-type']?.startsWith('application/problem+json'))
-				throw new MosaikError(decode(parse(await buffer(response))));
+				throw new MosaikError(parse(await buffer(response)));
 			else if (status < 500)
 				throw new MosaikError({status, error: 'http', detail: `${address}: ${response.statusMessage}`});
 			else
@@ -444,7 +450,7 @@ async function* readLines(response) {
 	for await (const chunk of response) {
 		rest = Buffer.concat([rest, chunk]);
 		for (let end; (end = rest.indexOf('\n')) >= 0; rest = rest.subarray(end + 1)) {
-			const line = decode(parse(rest.subarray(0, end)));
+			const line = parse(rest.subarray(0, end));
 
 			if ('error' in line)
 				throw new MosaikError(line);

@@ -310,7 +310,8 @@ class Client:
             self.call(route, lease=lease["lease"], **members)
             return None
         except Error as error:
-            if error.status != 410 or not route.endswith("/release"):
+            # After a lost response, the first attempt has probably ended the lease.
+            if error.status != 410 or (error.applied == "no" and not route.endswith("/release")):
                 _log.warning("%s: %s", route, error)
             return error
 

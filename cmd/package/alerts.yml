@@ -88,6 +88,10 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations: {summary: "The gateway {{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests."}
+  - alert: MosaikGatewayTokens
+    expr: mosaik_gateway_token_fault == 1
+    labels: {severity: warning}
+    annotations: {summary: "The gateway {{ $labels.instance }} has an invalid token file, and keeps its old tokens."}
   - alert: MosaikGatewayCutOff
     expr: mosaik_gateway_connected == 0
     for: 1m

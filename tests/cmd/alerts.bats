@@ -50,6 +50,7 @@ unread_series() {
 	local requests=mosaik_gateway_requests_total
 	fires '' mosaik_gateway_connected=1+0x30 "$requests"'{code="'{200,404}'"}=0+100x30' "$requests"'{code="503"}=0+1x30'
 	fires GatewayErrors mosaik_gateway_connected=1+0x30 "$requests"'{code="200"}=0+100x30' "$requests"'{code="504"}=0+10x30'
+	fires GatewayTokens mosaik_gateway_token_fault=1+0x30
 	fires GatewayCutOff mosaik_gateway_connected=0+0x30 "$requests"'{code="503"}=0+10x30'
 }
 

@@ -27,6 +27,7 @@ subcommand_run list_run;        /* peers, tags, streams */
 subcommand_run groups_run;
 subcommand_run stores_run;
 subcommand_run consumers_run;
+subcommand_run clients_run;
 subcommand_run backlog_run;
 subcommand_run metrics_run;
 subcommand_run top_run;

@@ -144,7 +144,8 @@ int collection_tail_run(const struct collection_invocation *invocation)
 	uint64_t version;
 	int status;
 
-	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &tail.shape);
+	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER, .role = CLIENT_ROLE_WATCHER},
+		&tail.shape);
 	runtime_mind_reader(remote_runtime(remote));
 	if (follows)
 		remote_expect_follow(remote);

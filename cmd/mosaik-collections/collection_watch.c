@@ -396,7 +396,8 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	check(invocation);
 	if (invocation->command) /* it can fill our stderr */
 		notice_never_block();
-	watcher.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &watcher.shape);
+	watcher.remote = collection_find(invocation,
+		(struct remote_wanted){.waiting = WAITS_FOR_FAILOVER, .role = CLIENT_ROLE_WATCHER}, &watcher.shape);
 	watcher.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watcher.remote),
 		.shape = watcher.shape,
 		.form = {collection_verb_options(settings).form, settings->columns, settings->revision.is_shown},

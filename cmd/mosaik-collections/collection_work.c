@@ -417,6 +417,7 @@ int collection_work_run(const struct collection_invocation *invocation)
 	struct common common = settings->common;
 	struct remote_wanted wanted = {.common = &common,
 		.permission = ACCESS_WRITE,
+		.role = CLIENT_ROLE_WORKER,
 		.waiting = common.has_wait || settings->worker.idle != MSEC_NEVER ? WAITS_FOR_FAILOVER : WAITS_FOR_GROUP};
 	struct collection_shape shape;
 	char missing[ENTRY_NAME_MAX + 64];

@@ -81,6 +81,7 @@ static void fit_file_limit(struct gateway_settings *settings)
 /* Returns the exit status. */
 static int open_server(struct gateway *gateway, struct http_server_options *options)
 {
+	struct attendance *attendance = &gateway->runner.attendance;
 	char text[ADDRESS_TEXT_SIZE];
 
 	options->loop = runtime_loop(gateway->catalog.runtime);
@@ -92,11 +93,13 @@ static int open_server(struct gateway *gateway, struct http_server_options *opti
 	}
 	if (options->path) {
 		printf("%s\n", options->path);
+		snprintf(attendance->address, sizeof attendance->address, "%s", options->path);
 	} else {
 		const struct address address = http_server_address(gateway->server);
 
 		address_format(&address, text);
 		printf("http://%s\n", text);
+		snprintf(attendance->address, sizeof attendance->address, "%s", text);
 	}
 	return printed(EXIT_YES);
 }
@@ -120,6 +123,7 @@ static msec turn(struct gateway *gateway)
 		reload_tokens(gateway);
 	channel_pool_receive(&runner->channels);
 	task_runner_run(runner);
+	due = msec_min(due, attendance_tick(&runner->attendance, &gateway->catalog, &runner->tasks));
 	due = msec_min(due, channel_pool_tick(&runner->channels));
 	return msec_min(due, task_runner_deadline(runner));
 }
@@ -186,6 +190,7 @@ static int run(struct gateway *gateway, struct http_server_options *options)
 	http_server_close(gateway->server);
 	inspections_free(gateway->inspections);
 	lock_peers_free(runner->lock_peers);
+	attendance_fini(&runner->attendance);
 	channel_pool_fini(&runner->channels);
 	return catalog_client_close(catalog, status);
 }

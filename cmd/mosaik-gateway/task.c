@@ -43,6 +43,13 @@ static const struct token_grant *grant_of(const struct task *task)
 	return token_list_find_hash(task->runner->tokens, &task->request.token);
 }
 
+const char *task_token_name(const struct task *task)
+{
+	const struct token_grant *grant = grant_of(task);
+
+	return grant ? grant->name : "";
+}
+
 const char *task_holder(const struct task *task, char room[ENTRY_HOST_MAX + 1])
 {
 	const struct common *common = &task->runner->channels.catalog->common;
@@ -567,6 +574,7 @@ static void await_member(struct task *task)
 
 	if (channel->failure.status == 0 && channel->client.connections > 0) {
 		task->phase = TASK_RUNNING;
+		attendance_note(&task->runner->attendance, task);
 		if (task->request.member[API_WAIT].number > 0)
 			task_extend(task);
 		if (task->handler->start)

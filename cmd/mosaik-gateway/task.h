@@ -8,6 +8,7 @@
 
 #include "core/base/queue.h"
 #include "program/api/api_handle.h"
+#include "cmd/mosaik-gateway/attendance.h"
 #include "cmd/mosaik-gateway/channel.h"
 #include "cmd/mosaik-gateway/monitor.h"
 #include "cmd/mosaik-gateway/token_load.h"
@@ -20,6 +21,7 @@ struct task_runner {
 	const struct token_list *tokens; /* borrowed */
 	struct lock_peers *lock_peers;
 	struct monitor monitor;
+	struct attendance attendance;
 	msec timeout; /* of a request, apart from its `wait` */
 	bool is_stopping;
 	struct list tasks;
@@ -85,6 +87,7 @@ void task_refuse(struct http_exchange *exchange, const struct api_error *error, 
 msec task_now(const struct task *task);
 msec task_waits_until(const struct task *task); /* the end of the request's `wait` */
 const struct collection_shape *task_shape(const struct task *task);
+const char *task_token_name(const struct task *task); /* borrowed until a reload; empty: none */
 /* Returns NAME@HOST in `room` if the caller's token has a name. Otherwise --name, which may be NULL. */
 const char *task_holder(const struct task *task, char room[ENTRY_HOST_MAX + 1]);
 void task_wake_at(struct task *task, msec at); /* for the next step only; the earliest time counts. 0: at once */

@@ -84,7 +84,8 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	catalog_client_merge_all(client);
 	isolation_await_peers(client, CATALOG_TIMEOUT - CATALOG_MERGE_WAIT);
 	bool is_isolated = isolation_examine(client, isolation);
-	view = view_open(client, OVERVIEW_PARTS | REPORT_OF_ACCESS);
+	view = view_open(client, OVERVIEW_PARTS | REPORT_OF_ACCESS | REPORT_OF_GATEWAYS);
+	screen.survey = view.survey;
 	msec until = msec_min(catalog_client_now(client) + ELECTION_WAIT,
 		client->session.deadline - SERVER_TIMEOUT - OTHER_TIMEOUT);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "program/client/client_rows.h"
 #include "program/client/findings.h"
 #include "program/formats/json_put.h"
 #include "program/stdio/listing.h"
@@ -87,6 +88,11 @@ static void put_nodes(const struct screen *screen, struct listing *listing)
 		if (screen->is_json || nodes->count <= NODES_SHOWN || overview_is_server(slot[i].value))
 			put_node(screen->overview, listing, slot[i].value);
 	memory_free(slot);
+}
+
+static void put_gateways(const struct screen *screen, struct listing *listing)
+{
+	client_rows_put_gateways(screen->survey, listing);
 }
 
 /* ---- stores ---- */
@@ -363,6 +369,7 @@ static void print_json(const struct screen *screen)
 	json_put_text(&out, "status", overview_verdict_word(screen->overview->verdict));
 	findings_put_json(screen->overview, &out);
 	put_array(screen, "nodes", node_columns, put_nodes, &out);
+	put_array(screen, "gateways", client_rows_gateway_columns, put_gateways, &out);
 	put_array(screen, "stores", store_columns, put_stores, &out);
 	put_array(screen, "consumer_groups", backlog_columns, put_groups, &out);
 	put_array(screen, "backlogs", backlog_columns, put_backlogs, &out);
@@ -401,6 +408,8 @@ static void print_text(const struct screen *screen)
 	if (hidden > 0)
 		printf("%zu producers, consumers and other nodes are not shown; -j lists them\n", hidden);
 	putchar('\n');
+	if (print_rows(screen, client_rows_gateway_columns, NULL, put_gateways) > 0)
+		putchar('\n');
 	if (print_rows(screen, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
 		putchar('\n');
 	if (print_rows(screen, backlog_columns, NULL, put_backlogs) > 0)

@@ -9,6 +9,7 @@
 struct screen {
 	const struct access *access;     /* borrowed; NULL: this host has no host file */
 	const struct overview *overview; /* borrowed; after overview_judge and backlogs_sum */
+	const struct survey *survey; /* its reports list the gateways */
 	char network[ID_SHORT_SIZE];     /* a hash of the secret */
 	bool is_json;
 };

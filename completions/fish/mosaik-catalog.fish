@@ -33,13 +33,14 @@ complete -c mosaik-catalog -n '__mosaik_takes mosaik-catalog dot' -l dot -d 'gra
 complete -c mosaik-catalog -l stats -d 'print statistics on stderr'
 complete -c mosaik-catalog -l ready-fd -x -d 'write a newline to this descriptor when ready'
 
-set -l subcommands peers tags streams groups stores consumers backlog metrics top me id watch wait ping explain graph doctor announce
+set -l subcommands peers tags streams groups stores consumers clients backlog metrics top me id watch wait ping explain graph doctor announce
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a peers -d 'list nodes'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a tags -d 'list tags'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a streams -d 'list streams'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a groups -d 'list groups and their health'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a stores -d 'list the stores and their hosts'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a consumers -d 'list the consumers of a stream'
+complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a clients -d 'list gateways, workers, group members and watchers'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a backlog -d 'list the backlog of each consumer group'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a metrics -d 'print the Prometheus metrics of a node'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a top -d 'show a live overview'

@@ -11,6 +11,7 @@
 #include "node/known_stores.h"
 #include "node/own_replicas.h"
 #include "node/node.h"
+#include "node/presence.h"
 #include "node/sightings.h"
 
 /* What a consumer was told of a producer. */
@@ -27,6 +28,8 @@ struct node_consumer {
 	struct peer_rule rule;         /* the producers that it wants */
 	struct id_table told;          /* peer -> struct told_producer *: the producers it was told of */
 	msec due;                      /* when a ticket becomes valid or expires: the rule is judged again; MSEC_NEVER */
+	char group[ENTRY_NAME_MAX + 1]; /* the name of its consumer group; empty: it is in none */
+	msec started_at;
 	struct node_consumer *next;
 };
 
@@ -78,6 +81,7 @@ struct node {
 	struct holder_table holders;
 	struct own_replicas replicas;
 	struct sightings sightings;
+	struct presence presence;
 	uint64_t refusals_sent, refusals_received;
 	uint64_t stored_policy[ACCESS_CAS_MAX];   /* versions */
 	size_t bootstraps;               /* added by node_add_bootstrap */

@@ -1,6 +1,8 @@
 /*
  * node_streams.c - the producers and consumers of this node.
  */
+#include <stdio.h>
+
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "node/node_card.h"
@@ -126,6 +128,11 @@ struct consumer *node_consume(struct node *node, msec now, const char *stream, c
 	own.name = stream;
 	consumer->rule = own.producers;
 	consumer->due = MSEC_NEVER;
+	consumer->started_at = now;
+	if (own.room > 0 && own.label)
+		snprintf(consumer->group, sizeof consumer->group, "%s", own.label);
+	else if (own.room > 0)
+		id_format(&own.crew, consumer->group);
 	consumer->consumer = consumer_new(node->streams, now, &own);
 	consumer->next = node->consumers;
 	node->consumers = consumer;

@@ -7,7 +7,7 @@
 #include "core/base/memory.h"
 #include "core/base/table.h"
 #include "node/holders.h"
-#include "node/node.h"
+#include "node/node_internal.h"
 #include "node/report_internal.h"
 #include "core/wire/protocol.h"
 
@@ -54,6 +54,7 @@ void reports_free(struct reports *reports)
 	while (reports_next_fact(reports, &fact))
 		blob_drop(fact.message);
 	queue_fini(&reports->facts);
+	presence_fini(&reports->node->presence);
 	id_table_fini(&reports->poster.failed);
 	id_table_free_all(&reports->sharer.servers);
 	memory_free(reports);
@@ -214,6 +215,7 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 			accept(reports, now, opened, out);
 		poster_on_linked(&reports->poster, now, opened->id, out);
 		sharer_on_linked(&reports->sharer, now, opened->id, out);
+		presence_on_linked(&reports->node->presence, now, opened->id, out);
 		return;
 	}
 	link->peer = opened->peer;
@@ -231,6 +233,7 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 	(void)out;
 	poster_on_unlinked(&reports->poster, now, id);
 	sharer_on_unlinked(&reports->sharer, now, id);
+	presence_on_unlinked(&reports->node->presence, id);
 	if (!link)
 		return;
 	if (link->is_outgoing && !link->is_held)
@@ -261,6 +264,8 @@ static void answer(struct reports *reports, msec now, link_id id, struct report_
 	link->idle_at = now + REPORT_IDLE;
 	if (message->kind == REPORT_ASK)
 		link->outstanding += report_send_receipt(reports->node, &link->dismissals, id, out);
+	if (message->kind == REPORT_POST)
+		presence_accept(&reports->node->presence, now, &from, *message);
 	if (message->kind == REPORT_DISMISS)
 		report_accept_dismissal(reports->node, now, &from, &message->dismissal, &link->dismissals);
 	else if (message->kind == REPORT_POST)
@@ -283,7 +288,7 @@ static enum error receive(void *self, msec now, link_id id, struct blob *blob, s
 	const struct report_link *link = number_table_get(&reports->links, id);
 	struct report_message message;
 
-	if (!link) { /* it is the sharer's or the poster's, or we have closed it */
+	if (!link) { /* it belongs to the sharer, the poster or the presence, or we have closed it */
 		sharer_on_answer(&reports->sharer, now, id);
 		return poster_receive(&reports->poster, now, id, blob_bytes(blob), out);
 	}
@@ -317,6 +322,7 @@ static void tick(void *self, msec now, struct outbox *out)
 
 	poster_tick(&reports->poster, now, out);
 	sharer_tick(&reports->sharer, now, out);
+	presence_tick(&reports->node->presence, now, out);
 	for (size_t i = 0; i < reports->links.count; i++) {
 		struct report_link *link = reports->links.slot[i].value;
 
@@ -334,6 +340,7 @@ static msec deadline(const void *self)
 	const struct reports *reports = self;
 	msec due = msec_min(poster_deadline(&reports->poster), sharer_deadline(&reports->sharer));
 
+	due = msec_min(due, presence_deadline(&reports->node->presence));
 	TABLE_EACH (const struct report_link, link, &reports->links)
 		due = msec_min(due, msec_min(link->idle_at, link->keepalive_at));
 	return due;

@@ -4,7 +4,7 @@
  *
  *      A -> B  ASK   [1, parts]            parts: bit mask of enum report_part
  *      B -> A  TELL  [2, rest, [item...]]  rest: 0 complete, 1 more messages follow, 2 truncated
- *      A -> B  POST  [3, [item...]]        holders, own replicas and ended absences; B answers with an empty TELL
+ *      A -> B  POST  [3, [item...]]        holders, clients, replicas and absences; B answers with an empty TELL
  *      A -> B  DISMISS  [4, subject, group, lost, failed, seen, epoch, retries]   later reports on the link have a RECEIPT
  *
  * Any node or client of the network may request a report. A report never includes the content of a group or stream. The link
@@ -35,7 +35,9 @@ enum report_part {
 	REPORT_OF_ACCESS = 256,            /* ACCESS and REFUSALS; a version without access control ignores it */
 	REPORT_OF_SIGHTINGS = 512,         /* CERTIFIED and UNCERTIFIED; ignored likewise */
 	REPORT_OF_KNOWN_STORES = 1024,
-	REPORT_OF_ABSENT = 2048            /* likewise */
+	REPORT_OF_ABSENT = 2048,           /* likewise */
+	REPORT_OF_CLIENTS = 4096,          /* see presence.h */
+	REPORT_OF_GATEWAYS = 8192          /* only the clients with that role */
 };
 
 struct node;

@@ -524,6 +524,32 @@ static void add_backlogs(struct builder *builder)
 	}
 }
 
+/* ---- clients ---- */
+
+static void add_posted_clients(struct builder *builder, bool only_gateways)
+{
+	for (struct presence_cursor at = {0}; presence_next(&builder->node->presence, builder->now, &at);)
+		if (!only_gateways || at.item.client.role == CLIENT_ROLE_GATEWAY)
+			add_item(builder, &at.item);
+}
+
+static void add_memberships(struct builder *builder)
+{
+	const struct node *node = builder->node;
+
+	for (const struct node_consumer *one = node->consumers; one; one = one->next)
+		if (one->group[0])
+			add_item(builder,
+				&(struct report_item){.kind = REPORT_CLIENT,
+					.client = {.role = CLIENT_ROLE_MEMBER,
+						.peer = node->catalog.self,
+						.host = name_or_empty(announce_card(node->announce)->host),
+						.version = bytes_of_text(MOSAIK_VERSION),
+						.age = since(builder, one->started_at),
+						.store = one->stream,
+						.group = name_or_empty(one->group)}});
+}
+
 /* ---- access control ---- */
 
 static void add_certificate(struct builder *builder, const struct host_certificate *certificate, struct report_item *item)
@@ -605,6 +631,10 @@ static void add_parts(struct builder *builder, uint64_t parts)
 		add_backlogs(builder);
 	if (parts & REPORT_OF_ACCESS)
 		add_access(builder);
+	if (parts & (REPORT_OF_CLIENTS | REPORT_OF_GATEWAYS))
+		add_posted_clients(builder, !(parts & REPORT_OF_CLIENTS));
+	if (parts & REPORT_OF_CLIENTS)
+		add_memberships(builder);
 	if (parts & REPORT_OF_SIGHTINGS) {
 		add_sightings(builder, &builder->node->sightings.uncertified); /* first, because a long report is truncated */
 		add_sightings(builder, &builder->node->sightings.certified);

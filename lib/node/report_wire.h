@@ -42,6 +42,7 @@
  *      MEMORY      [26, limit, budget, used]                                 bytes; see service/memory_budget.h
  *      SIZE        [27, group, bytes, quota]                                 the memory of the preceding GROUP
  *      ACCOUNT     [28, pool, each enum memory_part]                         bytes; see base/memory_account.h
+ *      CLIENT      [29, role, peer, host or null, version, age, store, group or null, token or null, address or null]
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  */
@@ -120,6 +121,15 @@ enum replica_phase { REPLICA_RUNS, REPLICA_HAS_STOPPED, REPLICA_HAS_FAILED };
 
 enum known_kind { KNOWN_STORE, KNOWN_DAEMON, KNOWN_PRODUCER, KNOWN_KINDS };
 
+enum client_role {
+	CLIENT_ROLE_OTHER,
+	CLIENT_ROLE_GATEWAY,
+	CLIENT_ROLE_WORKER,
+	CLIENT_ROLE_MEMBER,
+	CLIENT_ROLE_WATCHER,
+	CLIENT_ROLES
+};
+
 enum report_kind {
 	REPORT_NODE = 1,
 	REPORT_GROUP,
@@ -149,6 +159,7 @@ enum report_kind {
 	REPORT_MEMORY,
 	REPORT_SIZE,
 	REPORT_ACCOUNT,
+	REPORT_CLIENT,
 	REPORT_KINDS
 };
 
@@ -371,6 +382,18 @@ struct report_receipt {
 	bool is_stored; /* no crash can undo the others */
 };
 
+/* See presence.h. All texts except `version` may be empty. */
+struct report_client {
+	uint64_t role; /* enum client_role */
+	struct id peer; /* set by the witness */
+	struct bytes host, version;
+	msec age;
+	struct id store; /* its group; for a member, the stream; zero: none */
+	struct bytes group; /* the consumer group of a member */
+	struct bytes token; /* of a caller of the gateway that `peer` and `host` describe */
+	struct bytes address; /* on which that gateway listens */
+};
+
 struct report_item {
 	enum report_kind kind;
 	union {
@@ -398,6 +421,7 @@ struct report_item {
 		struct report_gate gate;
 		struct report_memory memory;
 		struct report_account account;
+		struct report_client client;
 		struct report_size size;
 		struct id storing_group;
 		struct report_access access;

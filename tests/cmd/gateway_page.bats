@@ -65,6 +65,7 @@ filter_by() {
 	eventually shows '#stores tr' 'lock groupgood1 crash3 of 3web'
 	background mosaik-group lock --name app1 -w "$(scaled 60)" deploy/web -- tail --pid $$ -f /dev/null 2>lock.err
 	eventually shows '#locks tr' deploy/webapp1
+	eventually shows '#gateways tr' "$address"
 	eventually shows '#backlogs tr' '<b>orders / billingno consumer1,000'
 	eventually shows '#backlogs tr' ' ssteadygroup'
 	eventually holds '/app1[1-9][0-9]* s/.test(locks.textContent)'

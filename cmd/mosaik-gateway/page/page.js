@@ -11,9 +11,10 @@
  *     in_flight: ?number, blocked: ?number, ready: ?number, delayed: ?number, is_on_hold: boolean, hosts: ?string[],
  *     kind: string}} Backlog
  * @typedef {{absent: string, kind: string, host: ?string, node: ?string, state: string}} Absent
+ * @typedef {{gateway: string, host: ?string, address: ?string, version: string, age_s: number}} Gateway
  * @typedef {{problem?: string, note?: string, severity?: string, text: string, advice: string}} Reason
  * @typedef {{status: string, problems: Reason[], notes: Reason[], nodes: Peer[], stores: Store[],
- *     backlogs: Backlog[], absent: Absent[], network: string}} Status
+ *     backlogs: Backlog[], absent: Absent[], gateways?: Gateway[], network: string}} Status
  * @typedef {{from: string, to: ?string, rtt_ms: ?number, way: ?string}} Link
  * @typedef {{name: string, host: ?string, certified_host: ?string, token: number, waiters: number, held_s: ?number}} HeldLock
  */
@@ -383,6 +384,13 @@ function showLocks(locks) {
 	showTable('locks', ['Name', 'Holder', 'Held for', 'Waiters', 'Fencing token'], rows, 'No lock is held.');
 }
 
+/** @param {Gateway[]} gateways */
+function showGateways(gateways) {
+	const rows = gateways.map(one => [one.gateway.slice(0, SHORT_ID), one.host, one.address, one.version, duration(one.age_s)]);
+
+	showTable('gateways', ['Gateway', 'Host', 'Address', 'Version', 'Up for'], rows, 'No node reports a gateway.');
+}
+
 // ---- hosts ----
 
 /**
@@ -706,6 +714,7 @@ function showStatus(answer) {
 	updatePeers(status);
 	showStores(status.stores, status.absent);
 	showHosts();
+	showGateways(status.gateways || []);
 	showBacklogs(status, previousTime);
 	show('updated', `Updated ${clock(updatedAt)}`);
 	byId('stale').hidden = true;

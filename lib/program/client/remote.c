@@ -4,6 +4,8 @@
  * Facts are read one at a time, and only on the caller's demand. The caller therefore gets a request's failure before the
  * failover, and a slow follower exerts backpressure on its member.
  */
+#include "node/presence.h"
+#include "program/client/client_rows.h"
 #include "program/client/remote_internal.h"
 
 #include <errno.h>
@@ -122,11 +124,27 @@ static void report_cancelled(struct remote *remote)
 	remote->has_reported = true;
 }
 
+static void show_to_new_member(struct remote *remote)
+{
+	const struct group_client *client = &remote->client;
+	char host[ENTRY_HOST_MAX + 1];
+
+	if (remote->wanted.role == CLIENT_ROLE_OTHER || client->state != MEMBER_CONNECTED ||
+		remote->shown == client->connections)
+		return;
+	struct report_client self = client_rows_own(&remote->catalog, remote->wanted.role, host);
+
+	self.store = client->group;
+	remote->shown = client->connections;
+	node_show_clients(remote->catalog.node, remote_now(remote), &client->member, &self, 1);
+}
+
 bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
 {
 	report_breaks(remote);
 	if (wakes_on_fact && !remote_is_cancelled(remote))
 		until = msec_min(until, tick(remote));
+	show_to_new_member(remote);
 	if (catalog_client_wait(&remote->catalog, wakes_on_fact, until))
 		return true;
 	report_cancelled(remote);

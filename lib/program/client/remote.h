@@ -46,6 +46,7 @@ struct remote_wanted {          /* borrowed until remote_free */
 	enum group_client_target target;     /* TARGET_ANY, TARGET_LOCAL, or TARGET_SEED, which applies with --no-local */
 	enum group_client_waiting waiting;   /* beyond -w; -W always applies */
 	enum access_verb permission;         /* that the requests need; with any but ACCESS_READ, the caller will write */
+	enum client_role role;               /* in the list of clients (presence.h); CLIENT_ROLE_OTHER: not listed */
 	bool needs_machine;     /* the member must run the state machine, to answer queries and return command results */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
 	bool needs_catalog;     /* the caller reads what nodes list about other stores */

@@ -16,6 +16,7 @@ struct remote {
 	struct blob *message;   /* of the fact that the caller has borrowed */
 	struct queue events;    /* struct client_fact: those that arrived during remote_ask */
 	struct group_call call; /* of the last remote_ask */
+	size_t shown;           /* client.connections when the client was last shown to its member */
 	unsigned breaks;        /* of the session's trail that were reported */
 	uint64_t stored_until;  /* see remote_note_stored */
 	uint64_t lost_until;    /* stored_until at the last break */

@@ -90,7 +90,7 @@ static const struct {
 	{"pqueue", "push add take work result retry min max reprio rm-range pause"},
 	{"vec", "push-front pop pop-front index-of insert swap truncate tail"},
 	{"set", "subset"},
-	{"catalog", "peers tags streams groups consumers backlog metrics top me id ping explain graph doctor announce"},
+	{"catalog", "peers tags streams groups consumers clients backlog metrics top me id ping explain graph doctor announce"},
 	{"stream", "info failed rewind create-group create-group delete-group mark marks reset-mark keep trim release"},
 	{"group", "propose query log leader lock locks"},
 	{"backup", "save restore"},

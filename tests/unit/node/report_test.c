@@ -5,6 +5,7 @@
 
 #include "mesh/access/host_certificate.h"
 #include "node/node_access.h"
+#include "node/presence.h"
 #include "consensus/state/log_state.h"
 #include "tests/unit/node/join.h"
 
@@ -447,6 +448,57 @@ static void an_unprintable_permission_is_malformed(void **state)
 	}
 }
 
+static void a_witness_reports_a_client_until_it_moves(void **)
+{
+	struct world *world = running_world();
+	struct node *guest = world->node[GUEST].node;
+	const struct report_client shown[] = {{CLIENT_ROLE_GATEWAY, .version = bytes_of_text("1"), .age = 7},
+		{CLIENT_ROLE_WORKER, .version = bytes_of_text("1")}};
+	link_id links[2] = {0};
+
+	node_show_clients(guest, world->now, world_id(world, 0), shown, 2);
+	world_run(world, 2 * REPORT_IDLE);
+	struct report_message message = ask(world, 0, &links[0], REPORT_OF_GATEWAYS);
+
+	assert_int_equal(message.count, 1);
+	const struct report_client gateway = next(&message, REPORT_CLIENT).client;
+
+	assert_true(id_equal(&gateway.peer, world_id(world, GUEST)));
+	assert_in_range(gateway.age, 2 * REPORT_IDLE - 100, 2 * REPORT_IDLE + 100);
+	assert_int_equal(ask(world, 0, &links[0], REPORT_OF_CLIENTS).count, 2);
+
+	node_show_clients(guest, world->now, world_id(world, 0), shown, 1);
+	world_run(world, 100);
+	assert_int_equal(ask(world, 0, &links[0], REPORT_OF_CLIENTS).count, 1);
+
+	node_show_clients(guest, world->now, world_id(world, 1), shown, 2);
+	world_run(world, 100);
+	assert_int_equal(ask(world, 0, &links[0], REPORT_OF_CLIENTS).count, 0);
+	assert_int_equal(ask(world, 1, &links[1], REPORT_OF_CLIENTS).count, 2);
+	world_free(world);
+}
+
+static void a_witness_keeps_a_bounded_list(void **)
+{
+	struct presence presence = {0};
+	struct buffer item = {0};
+	struct report_message post;
+	size_t count = 0;
+
+	report_put_item(&item, &(struct report_item){REPORT_CLIENT, .client.version = bytes_of_text("1")});
+	struct blob *message = report_encode_post(1, buffer_bytes(&item));
+
+	assert_int_equal(report_decode(blob_bytes(message), &post), OK);
+	for (link_id id = 1; id < 4 * PRESENCE_SIZE_MAX / item.size; id += 2)
+		presence_accept(&presence, 0, &(struct link){.id = id}, post);
+	for (struct presence_cursor at = {0}; presence_next(&presence, 0, &at);)
+		count++;
+	assert_int_equal(count, PRESENCE_SIZE_MAX / item.size);
+	presence_fini(&presence);
+	blob_drop(message);
+	buffer_fini(&item);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -462,6 +514,8 @@ int main(void)
 		cmocka_unit_test(a_node_reports_the_peers_of_the_last_day),
 		cmocka_unit_test(many_peers_of_one_kind_do_not_displace_the_others),
 		cmocka_unit_test(an_unprintable_permission_is_malformed),
+		cmocka_unit_test(a_witness_reports_a_client_until_it_moves),
+		cmocka_unit_test(a_witness_keeps_a_bounded_list),
 		cmocka_unit_test(held_links_have_a_higher_limit_than_readers),
 	};
 

@@ -522,6 +522,9 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_item(&(struct report_item){REPORT_HOLDER, .backlog = {.kind = BACKLOG_SPOOL, .failed = 2, .kept = 1}});
 	say_item(&(struct report_item){REPORT_GROUP, .group = {.has_job_history = true, .is_on_hold = true, .jobs_finished = 1}});
 	say_item(&(struct report_item){REPORT_BACKLOG, .backlog = {.is_on_hold = true, .finished = 1}});
+	say_item(&(struct report_item){REPORT_CLIENT,
+		.client = {CLIENT_ROLE_MEMBER, named("peer"), bytes_of_text("host"), bytes_of_text("0.9.0"), 1, named("group"),
+			bytes_of_text("billing"), bytes_of_text("shop"), bytes_of_text("./sock")}});
 	speech_end(&speech);
 	entry_drop(entry);
 }

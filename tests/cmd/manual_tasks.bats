@@ -55,7 +55,8 @@ check_backup_timer_saves_the_stores() {
 	address=$(free_address)
 	mkdir here b
 	ln -s ../here/net b
-	sed "s/^\$ mosaik bootstrap --pool/& -b $address/; s/192\.0\.2\.10:6677/$address/" "$guide" >guide.md
+	sed "s/^\$ mosaik bootstrap --pool/& -b $address/; s/192\.0\.2\.10:6677/$address/
+		s|scp -p c:site2.code .|until test -s ../c/site2.code; do :; done; cp -p ../c/site2.code .|" "$guide" >guide.md
 	mapfile -t tasks < <(awk '/^##/ { sub(/^#+ /, ""); task = $0 } /^```console/ { print task }' guide.md | uniq)
 	for task in "${tasks[@]}"; do try_task "$task"; done
 	join_terminal net

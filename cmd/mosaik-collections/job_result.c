@@ -118,7 +118,9 @@ int collection_result_run(const struct collection_invocation *invocation)
 	if (!common.has_timeout)
 		common.timeout = msec_after(wait, COLLECTION_TIMEOUT); /* for a request still in flight */
 	request.remote = collection_find(invocation,
-		(struct remote_wanted){.common = &common, .waiting = wait > 0 ? WAITS_FOR_FAILOVER : WAITS_FOR_RESULT},
+		(struct remote_wanted){.common = &common,
+			.waiting = wait > 0 ? WAITS_FOR_FAILOVER : WAITS_FOR_RESULT,
+			.is_brief = true},
 		&request.shape);
 	int status = await_ending(&request, wait);
 

@@ -48,6 +48,17 @@ keep() { serve "$@" && mosaik pqueue edit jobs --keep-done 1h -w "$(scaled 20)";
 	eventually has_len 0 --done
 }
 
+@test "result reaches a local replica without a QUIC handshake" {
+	[ -z "${SAN:-}${SANITIZED:-}" ] || skip "sanitizer builds link the QUIC libraries"
+	keep
+	mosaik pqueue push jobs 1 a hello
+	mosaik pqueue work jobs --reply -c 1 -- cat
+	# A client falls back to QUIC if the Unix socket answers late.
+	needs_no_quic() { LD_DEBUG=files mosaik-pqueue result jobs a -w 1h >printed 2>loaded && ! grep -q libngtcp2 loaded; }
+	eventually needs_no_quic
+	[ "$(<printed)" = hello ]
+}
+
 @test "a result of 64 KiB is stored, and a larger one fails its job at once" {
 	keep
 	printf '1,a,65536\n2,b,65537\n' | mosaik pqueue load jobs --format csv

@@ -90,7 +90,7 @@ directory_of() { basename "$(dirname "$(grep -lx "name $1" h1/*/label)")"; }
 	start h3 --name clone
 	eventually has_voter_set 3 mosaik group status --pool
 	creates=0
-	warns() { mosaik map create "m$((++creates))" 2>&1 | grep 'same host name.*--name'; }
+	warns() { ((++creates)) && mosaik map create "m$creates" 2>&1 | grep 'same host name.*--name'; }
 	eventually warns
 	mosaik map put m1 k v
 	is_degraded() { mosaik status -j | jq -e '.problems[] | select(.problem == "same-name") | .text | contains("clone")'; }

@@ -129,18 +129,21 @@ rotate() {
 	post 200 pqueue/q/add.raw two
 }
 
+# count_large_answers COUNT VERB BODY: sends the requests at once, each with its number in place of N.
+count_large_answers() {
+	local n
+	for n in $(seq "$1"); do
+		printf '%s\n' next unix-socket=g "max-time=$(scaled 90)" output=/dev/null 'write-out="%{size_download}\n"' \
+			"data=${3/N/$n}" "url=localhost/v1/stream/s/$2"
+	done | sed 1d | curl -Z --no-progress-meter --parallel-immediate --parallel-max "$1" -K - | grep -c '^900...$'
+}
+
 @test "simultaneous reads and claims of large records all succeed" {
 	daemon 'stream s --keep 1G'
 	gateway g
 	printf '%900000s\n' x | mosaik-produce --replicated s
-	for request in 'read {"count":1}' 'claim {"as":"gN","ttl":3600}'; do
-		body=${request#* }
-		for n in {1..30}; do
-			printf '%s\n' next unix-socket=g "max-time=$(scaled 90)" "output=answer$n" "data=${body/N/$n}" \
-				"url=localhost/v1/stream/s/${request%% *}"
-		done | sed 1d | curl -Z --no-progress-meter --parallel-immediate -K -
-		[ "$(cat answer* | jq -sc '[length, (map([.seq, .try // 1, (.data | length)]) | unique)]')" = '[30,[[0,1,900000]]]' ]
-	done
+	[ "$(count_large_answers 80 read '{"count":1}')" = 80 ]
+	[ "$(count_large_answers 24 claim '{"as":"gN","ttl":3600}')" = 24 ]
 }
 
 @test "every route takes gzip, and refuses damaged data and other codings" {

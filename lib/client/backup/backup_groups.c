@@ -38,6 +38,14 @@ static void forget_holders(struct group_checkpoint *group)
 	}
 }
 
+/* A stage has finished these records only if its target still has their output. */
+static void finish_before(struct group_checkpoint *group, uint64_t end)
+{
+	if (has_losses(group, end))
+		group->stage.confirmed.offset = end;
+	checkpoint_finish_before(group, end);
+}
+
 void backup_groups_restore(struct bytes item, struct range finished, struct buffer *out)
 {
 	struct stream_checkpoint stored;
@@ -49,11 +57,8 @@ void backup_groups_restore(struct bytes item, struct range finished, struct buff
 		return;
 	}
 	forget_holders(&group);
-	/* A stage has finished these records only if its target still has their output. */
-	if (!has_losses(&group, finished.first) && checkpoint_summarize(&group, finished.end, finished.end).lost > 0)
-		group.stage.confirmed.offset = finished.end;
 	if (!has_losses(&group, finished.first))
-		checkpoint_finish_before(&group, finished.end);
+		finish_before(&group, finished.end);
 	checkpoint_encode(&group, &encoded);
 	stored.bytes = buffer_bytes(&encoded);
 	stream_state_encode_group(&stored, out);

@@ -62,7 +62,7 @@ enum group_verdict {
 	OPERATION_DONE,
 	OPERATION_NO_GROUP,
 	OPERATION_MALFORMED,
-	OPERATION_OUTDATED, /* too many operations have followed `after`. This copy had no effect, but an earlier one may have */
+	OPERATION_OUTDATED, /* too many operations have followed `after`. Only an earlier copy may have had an effect */
 	OPERATION_FOLLOWS_MARK /* a backward REWIND of a stage's group is refused */
 };
 

@@ -82,7 +82,7 @@ typedef void lease_sink(void *self, uint64_t request, const struct stream_lease_
 /* Sends answers and ends leases. Call it before each leader_put_checkpoints, and at the time that it returns. */
 msec leader_serve_leases(struct producer *producer, msec now, lease_sink *send, void *self, struct outbox *out);
 
-/* Takes the report of a stage, whose answer leader_serve_stages sends. false: *refusal is the answer, valid until the next call. */
+/* Takes a stage's report, which leader_serve_stages answers. false: *refusal is the answer, and borrows from the group. */
 bool leader_report_stage(struct producer *producer, msec now, uint64_t request, const struct stage_report *report,
 	struct stage_answer *refusal);
 typedef void stage_sink(void *self, uint64_t request, const struct stage_answer *answer); /* as result_sink */

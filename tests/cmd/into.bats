@@ -198,3 +198,14 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	run -64 mosaik consume --as s --into other in
 	[[ $output == *"writes into 'out'"* ]]
 }
+
+@test "a stage needs the end of its source's upgrade" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-5.tar.gz"
+	use_sample_network stored
+	MOSAIK_PEERS=$(free_address)
+	export MOSAIK_PEERS
+	ready mosaik-bootstrap -b "$MOSAIK_PEERS" --data closed --config conf >/dev/null 2>daemon.err
+	background mosaik stream serve out --keep all --lan --expect 1 --data out.d </dev/null 2>replica.err
+	run -76 mosaik consume --as s --into out -w "$(scaled 40)s" r
+	[[ $output == *end-upgrade* ]]
+}

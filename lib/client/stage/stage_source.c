@@ -214,6 +214,10 @@ bool stage_source_on_result(struct stage *stage, const struct client_fact *fact)
 		stage_fail_request(stage, STAGE_SOURCE, ERROR_MALFORMED);
 		return false;
 	}
+	if (answer.verdict == STAGE_GATED) {
+		stage_fail_request(stage, STAGE_SOURCE, ERROR_OLDER_MEMBER);
+		return false;
+	}
 	if (answer.verdict != STAGE_REPEAT)
 		stage_link_note_progress(stage, STAGE_SOURCE);
 	on_answer(stage, &answer);

@@ -66,6 +66,7 @@ enum stage_verdict {
 	STAGE_NO_ROOM, /* for another group */
 	STAGE_BAD_START, /* a new group would start at a deleted record, or after the end */
 	STAGE_REPEAT, /* send a new report */
+	STAGE_GATED, /* the source's upgrade has not ended */
 	STAGE_MALFORMED
 };
 

@@ -169,7 +169,7 @@ static enum stage_verdict admit(struct producer *producer, msec now, const struc
 	struct criteria *criteria = NULL;
 
 	if (!(producer->storable & SKILL_V0_9))
-		return STAGE_REPEAT;
+		return producer->storable != 0 ? STAGE_GATED : STAGE_REPEAT; /* a new leader has no capabilities yet */
 	if (report->claim.criteria.size > 0 && criteria_new(report->claim.criteria, &criteria) != OK)
 		return STAGE_MALFORMED;
 	bool may_omit_filter = criteria == NULL && producer->options.requires_groups;

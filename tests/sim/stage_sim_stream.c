@@ -99,6 +99,7 @@ static void update_leader(struct model_stream *stream, const struct stream_comma
 		struct buffer records = {};
 
 		model_stream_put_records(stream, (struct range){span.first, result->next}, &records);
+		ASSERT(records.data);
 		struct blob *blob = blob_new(BATCH_HEADROOM, records.size);
 
 		memcpy(blob->data + blob->end, records.data, records.size);

@@ -7,11 +7,15 @@
  * A request with `as` first reads that publisher's mark, and sends the records above it. A mismatch repeats both steps.
  *
  * Lines that exceed one batch are committed in parts, each after the result of the one before.
+ *
+ * If the stream knows some ids of a batch, it names them, and the next try omits their records.
  */
 #include "program/formats/json_put.h"
 #include "program/api/api_lines.h"
 #include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "core/base/minmax.h"
+#include "core/wire/skill.h"
 #include "io/keys/key.h"
 #include "streams/replica/stream_command.h"
 
@@ -36,6 +40,10 @@ struct append_task {
 		uint64_t offset; /* of the first record; NO_OFFSET: a failover has hidden it */
 	} parts;
 	enum { RECORDS_ARE_UNSENT, RECORDS_ARE_COMPRESSED, RECORDS_ARE_PLAIN } form; /* of the last try */
+
+	/* Only with ids: */
+	struct buffer ids, known; /* the list and the mask of the present part */
+	uint64_t duplicates; /* skipped records of the finished parts */
 
 	/* Only with `as`: */
 	struct buffer name, field;
@@ -69,6 +77,30 @@ static bool is_named(const struct task *task)
 	return task->request.member[API_AS].name != NULL;
 }
 
+static bool has_id_member(const struct task *task)
+{
+	return task->request.member[API_ID].name || task->request.member[API_ID_BY].name;
+}
+
+/* A retry has the same parts, so each gets an id of its own. */
+static void identify_part(const struct task *task, struct append_task *state)
+{
+	uint8_t index[sizeof state->parts.index];
+
+	bytes_put_be64(index, state->parts.index);
+	buffer_clear(&state->ids);
+	record_id_append(&state->ids, record_id_derive(task->request.id, bytes_of(index, sizeof index)));
+}
+
+/* Until the end of an upgrade, a key is ignored, and a member with an id is refused. */
+static void on_old_stream(struct task *task, struct append_task *state)
+{
+	buffer_clear(&state->ids);
+	buffer_clear(&task->request.key);
+	if (has_id_member(task))
+		task_fail(task, ERROR_OLDER_MEMBER);
+}
+
 static bool read_operands(struct task *task, struct append_task *state)
 {
 	const struct api_value *member = task->request.member;
@@ -81,6 +113,8 @@ static bool read_operands(struct task *task, struct append_task *state)
 	state->count = member[API_DATA].name ? 1 : member[API_RECORDS].number;
 	if (!api_operands_records(&task->request, &state->records, &task->error))
 		return false;
+	if (has_id_member(task))
+		return api_operands_ids(&task->request, buffer_bytes(&state->records), &state->ids, &task->error);
 	if (!is_named(task))
 		return true;
 	if (!api_operands_publisher(&task->request, &state->name, &task->error) ||
@@ -98,6 +132,9 @@ static void start(struct task *task)
 	state->phase = MARK_IS_DUE;
 	if (state->records.size == 0 && !read_operands(task, state))
 		task_finish(task);
+	else if ((has_id_member(task) || task->request.key.size > 0) &&
+		!channel_has_capabilities(task->user.channel, SKILL_V0_9))
+		on_old_stream(task, state);
 }
 
 static bool may_compress(const struct task *task, const struct append_task *state)
@@ -114,7 +151,7 @@ static void send_batch(struct task *task, struct append_task *state)
 	struct stream_command append = {.kind = is_named(task) ? STREAM_APPEND_NUMBERED : STREAM_APPEND,
 		.expected = state->mark,
 		.mark = {buffer_bytes(&state->name), state->all.last}};
-	struct buffer compressed = {0};
+	struct buffer compressed = {}, reduced = {};
 
 	append.batch = (struct stream_batch){.count = state->count - state->skipped.count,
 		.produced = runtime_wall(catalog->runtime),
@@ -122,10 +159,15 @@ static void send_batch(struct task *task, struct append_task *state)
 		.records = bytes_of(state->records.data + state->skipped.size, state->records.size - state->skipped.size)};
 	if (!is_named(task))
 		choose_publisher(task, &append);
+	if (task->request.key.size > 0)
+		identify_part(task, state);
+	if (state->ids.size > 0)
+		stream_command_add_ids(&append, buffer_bytes(&state->ids), buffer_bytes(&state->known), &reduced);
 	state->form = may_compress(task, state) && stream_batch_compress(&append.batch, &compressed) ? RECORDS_ARE_COMPRESSED
 												     : RECORDS_ARE_PLAIN;
 	stream_command_encode(&append, &task->command);
 	buffer_fini(&compressed);
+	buffer_fini(&reduced);
 	blob_drop(origin);
 	task_call(task, (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true});
 }
@@ -151,12 +193,16 @@ static void step(struct task *task)
 /* A late retry could outlast the deadline, which would make the outcome of a refused batch unknown. */
 static void on_failure(struct task *task, struct append_task *state, enum error reason)
 {
-	if (reason == ERROR_NO_CAPACITY && task->effect == API_NOT_APPLIED) {
-		api_fail(&task->error, 503, "full", "the stream has reached its quota, or the disks of its replicas are full");
+	const char *limits = state->ids.size > 0 ? "its quota or its limit of ids (see 'dedup')" : "its quota";
+
+	if (reason == ERROR_OLDER_MEMBER && state->ids.size > 0) {
+		on_old_stream(task, state);
+	} else if (reason == ERROR_NO_CAPACITY && task->effect == API_NOT_APPLIED) {
+		api_fail(&task->error, 503, "full", "the stream has reached %s, or the disks of its replicas are full", limits);
 		task_finish(task);
 	} else if (reason == ERROR_NO_CAPACITY && state->parts.index > 0) {
 		api_fail(&task->error, 504, "indeterminate",
-			"the stream has reached its quota, or the disks of its replicas are full, after at least %llu lines",
+			"the stream has reached %s, or the disks of its replicas are full, after at least %llu lines", limits,
 			(unsigned long long)state->parts.stored);
 		task_finish(task);
 	} else if ((reason == ERROR_NOT_LEADER || reason == ERROR_GRACEFUL) &&
@@ -171,13 +217,25 @@ static uint64_t first_offset(const struct append_task *state, const struct strea
 {
 	if (state->parts.index > 0)
 		return state->parts.offset;
-	return result->added == state->count ? result->next - result->added : NO_OFFSET;
+	return result->added == state->count || (state->ids.size > 0 && result->added > 0) ? result->next - result->added
+											   : NO_OFFSET;
+}
+
+/* If an earlier try was applied, its result is lost, and only the omitted records are known to be duplicates. */
+static uint64_t duplicates_in(const struct append_task *state, const struct stream_result *result)
+{
+	if (state->ids.size == 0)
+		return 0;
+	if (result->number == result->number_before)
+		return record_mask_count(buffer_bytes(&state->known));
+	return state->count - u64_min(result->added, state->count);
 }
 
 static void begin_next_part(struct task *task, struct append_task *state, const struct stream_result *result)
 {
 	state->parts.offset = first_offset(state, result);
 	state->parts.stored += state->count;
+	state->duplicates += duplicates_in(state, result);
 	state->parts.index++;
 	state->spare.next += state->count;
 	state->after = result->next;
@@ -191,13 +249,16 @@ static void begin_next_part(struct task *task, struct append_task *state, const 
 static void put_result(struct task *task, const struct stream_result *result)
 {
 	const struct append_task *state = task->state;
+	uint64_t duplicates = state->duplicates + duplicates_in(state, result);
 
 	json_put_open(&task->output, NULL, '{');
 	if (first_offset(state, result) != NO_OFFSET)
 		json_put_number(&task->output, "offset", first_offset(state, result));
 	json_put_number(&task->output, "added",
-		task->request.member[API_PUBLISHER].name ? result->added : state->parts.stored + state->count);
+		task->request.member[API_PUBLISHER].name ? result->added : state->parts.stored + state->count - duplicates);
 	json_put_number(&task->output, "next", result->next);
+	if (state->ids.size > 0)
+		json_put_number(&task->output, "skipped", duplicates);
 	if (task->request.member[API_PUBLISHER].name)
 		json_put_number(&task->output, "number", result->number);
 	json_put_close(&task->output, "}\n");
@@ -279,6 +340,13 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		return;
 	} else if (result.kind == STREAM_APPLIED) {
 		put_result(task, &result);
+	} else if (result.kind == STREAM_OTHER_IDS) {
+		buffer_clear(&state->known);
+		buffer_append(&state->known, result.known);
+		return;
+	} else if (result.kind == STREAM_OVER_LIMIT) {
+		on_failure(task, state, ERROR_NO_CAPACITY);
+		return;
 	} else if (result.kind == STREAM_OUT_OF_ORDER) {
 		put_result(task, &result);
 		api_fail(&task->error, 409, "mismatch", "the stream expects number %llu from this publisher",
@@ -304,6 +372,8 @@ static void fini(struct task *task)
 	struct spare_publisher *spare = &state->spare;
 
 	buffer_fini(&state->records);
+	buffer_fini(&state->ids);
+	buffer_fini(&state->known);
 	buffer_fini(&state->name);
 	buffer_fini(&state->field);
 	spare->next += state->count;

@@ -35,6 +35,8 @@ static void start(struct task *task)
 	struct verb_call *call = &state->operands.call;
 
 	task->shows_version = true;
+	if (task->request.key.size > 0 && channel_has_capabilities(task->user.channel, SKILL_V0_9))
+		api_request_push_under_key(&task->request);
 	if (!api_operands_read(&task->request, task_shape(task), &state->operands, &task->error)) {
 		task_finish(task);
 		return;
@@ -169,6 +171,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		api_fail(&task->error, api_status_of_exit(status), verb_problem_word(call), "%s", call->problem);
 		task_finish(task);
 	} else if (verb_is_push(call->verb)) {
+		if (task->request.key.size > 0 && task->request.member[API_KEY].name) {
+			json_put_name(&task->output, NULL);
+			values_member("key", call->shape->type[PART_KEY], buffer_bytes(&call->part[PART_KEY]), &task->output);
+		}
 		report_eviction(call, &result, &task->output);
 		if (task->output.size > 0)
 			json_put_close(&task->output, "}\n");

@@ -267,6 +267,20 @@ static bool read_verb(const struct gateway *gateway, struct http_exchange *excha
 		(!api_request_waits(out) || caller_may_wait(gateway, caller, error));
 }
 
+/* signature: of a webhook, or zero. It covers the body, and a replay cannot change it, so it replaces the header. */
+static void identify(struct http_exchange *exchange, struct bytes body, const struct id *signature, struct api_request *request)
+{
+	const char *key = http_request_header(exchange, API_KEY_HEADER);
+	char text[ID_TEXT_SIZE];
+
+	if (!id_is_zero(signature)) {
+		id_format(signature, text);
+		api_request_identify(request, bytes_of_text(text), (struct bytes){});
+	} else if (key) {
+		api_request_identify(request, bytes_of_text(key), body);
+	}
+}
+
 void routes_on_body(void *self, struct http_exchange *exchange, const struct http_request *request)
 {
 	struct gateway *gateway = self;
@@ -280,6 +294,7 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 	} else if (is_get(request) && !read_request(exchange, request)) {
 		inspections_add(gateway->inspections, request->path, wants_json, exchange);
 	} else if (read_verb(gateway, exchange, request, &parsed, &error)) {
+		identify(exchange, request->body, &signature, &parsed);
 		if (wants_json)
 			api_request_select_json(&parsed);
 		task_runner_add(&gateway->runner, exchange, &parsed,

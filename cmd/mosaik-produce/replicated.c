@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "core/wire/advice.h"
+#include "core/wire/skill.h"
 #include "io/os/disk_wait.h"
 #include "program/client/remote.h"
 #include "program/session/session_stats.h"
@@ -223,7 +224,8 @@ static void print_warnings(struct publication *self, msec now)
 			self->forwarder.damaged - self->damaged, self->settings->data);
 	self->damaged = self->forwarder.damaged;
 	if ((appender->is_full || self->spool.lacks_space) && now >= self->full_quiet_until) {
-		warn("stream '%s': %s; waiting for space, which only -W limits", self->stream,
+		warn("stream '%s': %s%s; waiting for space, which only -W limits", self->stream,
+			self->settings->id_by ? "it has no room for more ids (see its --dedup), " : "",
 			appender->is_full ? "its quota is reached, or the disks of its replicas are full"
 					  : "the disk of the spool is full");
 		self->full_quiet_until = now + WARNING_EVERY;
@@ -455,6 +457,8 @@ static void open_forwarder(struct publication *self, msec now)
 		options.mark = (struct stream_mark){bytes_of_text(settings->as), .number = settings->after_mark};
 		options.number_field = bytes_of_text(settings->number_by);
 	}
+	if (settings->id_by)
+		options.id_field = bytes_of_text(settings->id_by);
 	if (settings->data) {
 		struct journal_found found = await_journal(self);
 
@@ -498,6 +502,20 @@ static void open_input(struct publication *self)
 	else
 		self->progress = progress_none();
 	intake_open(&self->intake, runtime_loop(runtime), self->settings, NULL);
+}
+
+static void print_ids(const struct publication *self)
+{
+	const struct forwarder *forwarder = &self->forwarder;
+	char fault[RECORD_ID_TEXT_SIZE];
+
+	if (forwarder->id_reader.fault != RECORD_ID_OK) {
+		record_id_describe(&forwarder->id_reader, fault);
+		report("record-id", NULL, "%s", fault);
+	}
+	if (forwarder->appender.skipped > 0)
+		inform("skipped %" PRIu64 " records whose ids stream '%s' already has", forwarder->appender.skipped,
+			self->stream);
 }
 
 static void print_outcome(const struct publication *self, const struct forwarder_outcome *outcome)
@@ -561,6 +579,8 @@ static int finish(struct publication *self, msec now)
 		status = EXIT_REFUSED;
 	if (self->input_status == EXIT_YES && is_destroyed(self) && (status != EXIT_YES || !self->has_ended))
 		status = EXIT_UNAVAILABLE;
+	if (self->settings->id_by)
+		print_ids(self);
 	if (self->settings->as)
 		numbered_report(&self->forwarder, self->settings, self->stream, status == EXIT_YES && self->signal == 0);
 	else if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
@@ -600,6 +620,8 @@ int replicated_run(const struct produce_settings *settings, const char *stream)
 	self.common.has_timeout = true; /* the loop below ends the wait for a leader */
 	self.remote = settings->data ? remote_start(&wanted) : remote_find(&wanted);
 	memory_wipe(&own, sizeof own);
+	if (settings->id_by && !remote_has_capabilities(self.remote, SKILL_V0_9))
+		return remote_free(self.remote, remote_outcome(self.remote, ERROR_OLDER_MEMBER));
 	self.stop_at = remote_session(self.remote)->deadline;
 	remote_session(self.remote)->own_stats = (struct session_own_stats){add_stats, &self};
 	remote_deadline(self.remote, MSEC_NEVER);

@@ -37,6 +37,7 @@ static const struct option_row rows[] = {
 	{'R', "replicated", OPTION_FLAG, FIELD(replicated, bool), NULL, NULL, "publish to the replicas of mosaik-stream"},
 	{0, "no-compress", OPTION_FLAG, FIELD(no_compress, bool), NULL, NULL, "with --replicated: do not compress records"},
 	{0, "resend", OPTION_FLAG, FIELD(resend, bool), NULL, NULL, "also send spooled records that may be duplicates"},
+	{0, "id-by", OPTION_TEXT, FIELD(id_by, const char *), "FIELD", NULL, "skip duplicates by the id in this JSON field"},
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", NULL, "publish only records above the mark of NAME"},
 	{0, "number-by", OPTION_TEXT, FIELD(number_by, const char *), "FIELD", NULL,
 		"with --as: read the numbers from this JSON field"},
@@ -104,6 +105,8 @@ static const struct option_modes modes[] = {
 	{"as", .only_with = "replicated number-by"},
 	{"number-by after-mark", .only_with = "as"},
 	{"data file collect enqueue follow resend", .not_with = "number-by", .advice = "the source keeps the records, so there is no spool"},
+	{"id-by", .only_with = "replicated", .not_with = "as"},
+	{"data file collect enqueue follow resend", .not_with = "id-by", .advice = "the source retries, so there is no spool"},
 	{"no-compress", .only_with = "replicated", .not_with = "enqueue"},
 	{"resend", .only_with = "replicated data", .not_with = "enqueue"},
 	{"follow", .not_with = "enqueue rewind delete-group"},
@@ -236,7 +239,7 @@ void settings_read(struct produce_settings *settings)
 	if (settings->data && settings->common.framing == FRAMING_WHOLE && !settings->message && !settings->collect &&
 		!settings->rewind && !settings->delete_group && fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && !isatty(STDIN_FILENO))
 		warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
-	settings->form = settings->message || settings->collect || settings->as ? RECORD_FORM_DELIMITED :
+	settings->form = settings->message || settings->collect || settings->as || settings->id_by ? RECORD_FORM_DELIMITED :
 		framing_form(settings->common.framing);
 	/* What is kept is there for the first consumer, too. */
 	if (settings->min_consumers == MIN_CONSUMERS_UNSAID)
@@ -302,6 +305,10 @@ static void check_replicated(const struct produce_settings *settings)
 		options_enter_mode(&command, &settings->common, "FORWARDER", "with --collect and --replicated");
 	if (settings->collect && strcmp(settings->on_long_text, "cut") == 0)
 		usage_error("--collect with --replicated copies records whole, so it cannot be used with --on-long cut");
+	if (settings->id_by && settings->id_by[0] == '\0')
+		usage_error("--id-by needs the name of a JSON field");
+	if (settings->id_by && (settings->common.framing == FRAMING_RAW || strcmp(settings->on_long_text, "cut") == 0))
+		usage_error("--id-by needs whole JSON objects, so it cannot be used with -F raw or --on-long cut");
 	if (settings->max_record > STREAM_RECORD_MAX && settings->max_record != RECORD_SIZE_MAX)
 		usage_error("--max-record: a record of a replicated stream has at most 1023K");
 }

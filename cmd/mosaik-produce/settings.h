@@ -51,6 +51,7 @@ struct produce_settings {
 	bool replicated, resend, no_compress;
 	const char *as, *number_by;    /* of a named publisher; NULL: none */
 	uint64_t after_mark;
+	const char *id_by;             /* the JSON field with the id of each record; NULL: none */
 	size_t text_sample;            /* bytes of stdin that settings_check_input has yet to examine */
 	enum record_form form;         /* of the input */
 	bool tee;

@@ -63,5 +63,6 @@ complete -c mosaik-produce -s R -l replicated -d 'publish to the replicas of mos
 complete -c mosaik-produce -l no-compress -d 'do not compress the records of a replicated stream'
 complete -c mosaik-produce -l resend -d 'send spooled records that the stream may already have'
 complete -c mosaik-produce -l as -x -d 'publish only records above the mark of this name'
+complete -c mosaik-produce -l id-by -x -d 'skip duplicates by the id in this JSON field'
 complete -c mosaik-produce -l number-by -x -d 'read the numbers from this JSON field'
 complete -c mosaik-produce -l after-mark -x -d 'fail if the mark is below this number'

@@ -9,6 +9,7 @@
  *   nats ask PORT SUBJECT [JSON]            prints the response to a request of the JetStream API; fails on an error
  *   nats store PORT SUBJECT WINDOW          as pub, and done when the server has acknowledged that it stored each message
  *   nats batch PORT SUBJECT WINDOW          the same as one fast-ingest batch, with cumulative acknowledgements (server 2.14)
+ *   nats ids PORT SUBJECT WINDOW            as batch; each line starts with {"id":ID, and has that ID as its Nats-Msg-Id
  *   nats pull PORT STREAM.NAME COUNT POLICY prints COUNT messages of a pull consumer whose ack_policy is none or all
  *   nats confirm PORT RESULT COUNT SUBJECT  as ping, but each round trip ends with that acknowledgement
  *   nats claims PORT STREAM.NAME POLICY ... workers of a pull consumer whose ack_policy is explicit or all; see claims.h
@@ -44,6 +45,8 @@ enum {
 };
 
 static const char hello[] = "CONNECT {\"verbose\":false,\"pedantic\":false,\"tls_required\":true,\"echo\":false}\r\n";
+static const char hello_with_headers[] =
+	"CONNECT {\"verbose\":false,\"pedantic\":false,\"tls_required\":true,\"echo\":false,\"headers\":true}\r\n";
 static const char required[] = "\"tls_required\":true";
 static const char priority[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM";
 
@@ -59,6 +62,7 @@ static struct {
 	size_t lines_size;
 	const char *head; /* the MSG line of the last message */
 	bool ponged;
+	bool has_ids; /* it publishes lines with their Nats-Msg-Id */
 } client;
 
 static _Noreturn void fail(const char *what)
@@ -216,7 +220,9 @@ static void connect_to(const char *port)
 	} while (info[size++] != '\n');
 	if (memmem(info, size, required, sizeof required - 1))
 		start_tls();
-	say(hello, sizeof hello - 1);
+	const char *greeting = client.has_ids ? hello_with_headers : hello;
+
+	say(greeting, strlen(greeting));
 	synchronize();
 }
 
@@ -245,6 +251,22 @@ static void publish(const char *to, const char *data, size_t size)
 }
 
 /* ---- JetStream ---- */
+
+static void publish_with_id(const char *to, const char *line, size_t size)
+{
+	const char *colon = memchr(line, ':', size), *comma = memchr(line, ',', size);
+	char head[LINE_MAX_SIZE], headers[SUBJECT_MAX];
+
+	if (!colon || !comma || comma < colon || comma - colon > SUBJECT_MAX / 2)
+		fail("a line has no id");
+	size_t extra = (size_t)snprintf(headers, sizeof headers, "NATS/1.0\r\nNats-Msg-Id: %.*s\r\n\r\n",
+		(int)(comma - colon - 1), colon + 1);
+
+	say(head, (size_t)snprintf(head, sizeof head, "HPUB %s %zu %zu\r\n", to, extra, extra + size));
+	say(headers, extra);
+	say(line, size);
+	say("\r\n", 2);
+}
 
 /* Returns the next message as text, which is valid until the next call. Ends the program if it reports a failure. */
 static const char *expect(const char *what)
@@ -328,7 +350,7 @@ static int batch(const char *subject, size_t window)
 	for (const char *line; (line = next_line(&size));) {
 		sent++;
 		snprintf(to + prefix, sizeof to - prefix, "%zu.%d.$FI", sent, sent == 1 ? BATCH_START : BATCH_APPEND);
-		publish(to, line, size);
+		(client.has_ids ? publish_with_id : publish)(to, line, size);
 		while (sent - stored >= window) {
 			flush();
 			const char *member = strstr(expect("not stored"), "\"seq\":");
@@ -528,7 +550,7 @@ int main(int argc, char **argv)
 
 	if (argc < 4) {
 		fputs("usage: nats pub PORT SUBJECT | sub PORT SUBJECT READY [TOTAL] | ping PORT RESULT COUNT | pong PORT READY [COMMAND...] |\n"
-		      "            ask PORT SUBJECT [JSON] | store|batch PORT SUBJECT WINDOW | pull PORT STREAM.NAME COUNT POLICY |\n"
+		      "            ask PORT SUBJECT [JSON] | store|batch|ids PORT SUBJECT WINDOW | pull PORT STREAM.NAME COUNT POLICY |\n"
 		      "            confirm PORT RESULT COUNT SUBJECT | claims PORT STREAM.NAME POLICY " CLAIMS_OPERANDS "\n", stderr);
 		return 64;
 	}
@@ -538,6 +560,7 @@ int main(int argc, char **argv)
 		worker.acknowledges_each = strcmp(argv[4], "explicit") == 0;
 		return claims_run(&(struct claims_client){connect_worker, claim_and_acknowledge}, argv + 5);
 	}
+	client.has_ids = strcmp(argv[1], "ids") == 0;
 	connect_to(argv[2]);
 	if (strcmp(argv[1], "pub") == 0)
 		return pub(argv[3], 0);
@@ -546,7 +569,7 @@ int main(int argc, char **argv)
 		request("$JS.API.", argv[3], argc > 4 ? argv[4] : "");
 		return puts(expect(argv[3])) == EOF;
 	}
-	if (strcmp(argv[1], "batch") == 0 && argc > 4)
+	if ((strcmp(argv[1], "batch") == 0 || client.has_ids) && argc > 4)
 		return batch(argv[3], strtoul(argv[4], NULL, 10));
 	if (strcmp(argv[1], "pull") == 0 && argc > 5)
 		return pull(argv[3], strtoul(argv[4], NULL, 10), argv[5]);

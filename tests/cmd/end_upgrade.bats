@@ -118,6 +118,8 @@ has_features_of_0_8_and_waits() { # DIRECTORY
 	has_content
 	mosaik-map incr m counter
 	run -76 mosaik-map incr m counter --ttl 1h
+	run -76 mosaik-produce --replicated r --id-by id -m '{"id":1}'
+	run -76 mosaik-stream edit r --dedup 1h
 	mosaik-map edit m --quota 32M
 	mosaik-pqueue pause q
 	mosaik-stream create-group r g --backoff 1s

@@ -21,6 +21,7 @@ declare -gA example=(
 	[attempts]='2 2 9 9'
 	[backoff]='30s..1h 30s..1h 2m 2m'
 	[keep-done]='7d 7d 90s 90s'
+	[dedup]='1h 1h 90s 90s'
 )
 
 options() { mosaik "$1" "$2" --list-options | grep -o -- '--[a-z-]*' | cut -c 3- | sort; }

@@ -1,6 +1,6 @@
 /*
  * fuzz_replicated.c - every decoder of a replicated stream. The input is a sequence of CBOR byte strings, and each is tried as
- * a command, an item, a query, an answer and a message, and all as numbered records.
+ * a command, an item, a query, an answer and a message, and all as records with numbers and ids.
  * The resulting state must survive a snapshot.
  */
 #include "stores/collections/sequence.h"
@@ -41,6 +41,19 @@ static void check_numbers(struct bytes records, uint64_t count)
 
 	ASSERT((valid.count == count) == (numbering.fault == NUMBERING_OK));
 	ASSERT(again.count == valid.count && again.size == valid.size && again.last == valid.last);
+}
+
+static void check_ids(struct bytes records, uint64_t count)
+{
+	struct record_id_reader reader = {.field = bytes_of_text("row.id")};
+	struct buffer ids = {};
+
+	if (!records_check(records, count, STREAM_RECORD_MAX))
+		return;
+	struct bytes valid = record_id_read(&reader, records, &ids);
+
+	ASSERT(ids.size == reader.count * RECORD_ID_SIZE && (valid.size == records.size) == (reader.fault == RECORD_ID_OK));
+	buffer_fini(&ids);
 }
 
 static void feed(const struct state *state, struct bytes input)
@@ -91,6 +104,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		feed(&state, input);
 	}
 	check_numbers(bytes_of(data, size), count);
+	check_ids(bytes_of(data, size), count);
 	check_snapshot(&state);
 	state.ops->free(state.self);
 	return 0;

@@ -37,7 +37,7 @@ EXCUSED = {
               "--resend": "needs --replicated",
               "--no-compress": "needs --replicated",
               "--as": "needs --replicated",
-              "--number-by": "needs --replicated",
+              "--number-by": "needs --replicated", "--id-by": "needs --replicated",
               "--after-mark": "needs --replicated",
               **dict.fromkeys(["--exclude", "--from-end", "--join", "--with-filename"], "needs --file"),
               "--file": "replaces the input with files; tests/cmd/logrotate.bats stops and kills such a producer"},

@@ -40,10 +40,10 @@ struct store_settings backup_settings_lifted(const struct backup_store *saved)
 struct store_settings backup_settings_missing(const struct backup_store *saved, const struct store_settings *present)
 {
 	uint32_t set = store_settings_with(SETTING_IS_EDITABLE) & ~store_settings_with(SETTING_IS_PLACED);
-
-	if (present)
-		return store_settings_select(&saved->settings, set & store_settings_differences(&saved->settings, present));
 	const struct store_settings portable = store_settings_portable(&saved->settings);
 
-	return store_settings_select(&portable, set);
+	if (!present)
+		return store_settings_select(&portable, set);
+	set &= portable.named | present->named; /* a replica that lacks a setting has its default */
+	return store_settings_select(&saved->settings, set & store_settings_differences(&saved->settings, present));
 }

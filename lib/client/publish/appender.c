@@ -13,6 +13,7 @@
 
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "streams/records/record_id_set.h"
 #include "streams/replica/stream_query.h"
 
 #define WINDOW_BYTES ((size_t)3 * MIB) /* below the client's limit, so that a request is rarely encoded and then refused */
@@ -40,6 +41,9 @@ struct pending_batch {
 	bool is_unknown; /* an attempt that has ended may have stored it */
 	enum { BATCH_IS_OPEN, BATCH_IS_COMPRESSED, BATCH_IS_PLAIN } form; /* of its last attempt */
 	struct buffer data; /* starts with the origin, and ends with the records */
+	struct buffer ids; /* empty, or one for each record */
+	struct buffer known; /* the mask of the ids that the stream is expected to have by then */
+	uint64_t skipped; /* records of its last attempt that were not stored because of their ids */
 };
 
 static struct pending_batch *pending_of(struct list *node)
@@ -52,10 +56,17 @@ static uint64_t end_of(const struct pending_batch *pending)
 	return pending->batch.first + pending->batch.count;
 }
 
+static size_t cost_of(const struct pending_batch *pending)
+{
+	return BATCH_COST + pending->batch.records.size + pending->ids.size;
+}
+
 static void free_pending(struct pending_batch *pending)
 {
 	list_remove(&pending->place);
 	buffer_fini(&pending->data);
+	buffer_fini(&pending->ids);
+	buffer_fini(&pending->known);
 	memory_free(pending);
 }
 
@@ -71,6 +82,7 @@ void appender_fini(struct appender *appender)
 		free_pending(pending_of(node));
 	buffer_fini(&appender->request);
 	buffer_fini(&appender->compressed);
+	buffer_fini(&appender->reduced);
 }
 
 bool appender_is_named(const struct appender *appender)
@@ -88,15 +100,16 @@ bool appender_is_done(const struct appender *appender)
 	return appender->phase == APPENDER_SENDING && list_is_empty(&appender->batches);
 }
 
-/* Removes as many records from *rest as one batch holds. */
-static struct stream_batch take_batch(struct stream_batch *rest)
+/* Removes as many records from *rest as one batch holds. id_cost: further bytes for each record after the first. */
+static struct stream_batch take_batch(struct stream_batch *rest, size_t id_cost)
 {
 	struct stream_batch batch = *rest;
 
-	if (rest->records.size > STREAM_BATCH_MAX) {
+	if (rest->records.size + rest->count * id_cost > STREAM_BATCH_MAX) {
 		struct bytes after = rest->records, record;
 
-		for (batch.count = 0; records_next(&after, &record) && rest->records.size - after.size <= STREAM_BATCH_MAX;
+		for (batch.count = 0; records_next(&after, &record) &&
+			rest->records.size - after.size + batch.count * id_cost <= STREAM_BATCH_MAX;
 			batch.count++)
 			batch.records.size = rest->records.size - after.size;
 	}
@@ -170,21 +183,44 @@ static void add_records(struct appender *appender, struct pending_batch *pending
 		pending->mark = numbering_up_to(appender->number_field, added->records, NUMBERING_MAX).last;
 }
 
-void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
-	const struct stream_position *sent_after)
+/* added: has the fields that all these batches share. */
+static void add_batches(struct appender *appender, msec now, struct pending_batch added, struct stream_batch records,
+	struct bytes ids)
 {
-	struct pending_batch added = {.publisher = *publisher,
-		.sent_after = sent_after != NULL ? *sent_after : appender->position,
-		.is_unknown = sent_after != NULL};
-
 	if (appender_is_done(appender))
 		appender->progress_at = now;
 	while (records.count > 0) {
-		added.batch = take_batch(&records);
-		add_records(appender, choose_batch(appender, &added), &added.batch);
+		added.batch = take_batch(&records, ids.size > 0 ? RECORD_ID_COST : 0);
+		struct pending_batch *pending = choose_batch(appender, &added);
+		size_t size = added.batch.count * RECORD_ID_SIZE;
+
+		add_records(appender, pending, &added.batch);
+		if (ids.size == 0)
+			continue;
+		buffer_append(&pending->ids, bytes_of(ids.data, size));
+		appender->cost += size;
+		ids = bytes_of(ids.data + size, ids.size - size);
 	}
+}
+
+void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
+	const struct stream_position *sent_after)
+{
+	const struct pending_batch added = {.publisher = *publisher,
+		.sent_after = sent_after != NULL ? *sent_after : appender->position,
+		.is_unknown = sent_after != NULL};
+
+	add_batches(appender, now, added, records, (struct bytes){});
 	if (appender_is_named(appender))
 		confirm_marked(appender);
+}
+
+void appender_add_with_ids(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
+	struct bytes ids)
+{
+	ASSERT(!appender_is_named(appender) && ids.size == records.count * RECORD_ID_SIZE);
+	add_batches(appender, now, (struct pending_batch){.publisher = *publisher, .sent_after = appender->position}, records,
+		ids);
 }
 
 void appender_declare(struct appender *appender, struct form_declaration declaration)
@@ -244,9 +280,8 @@ static bool compress(struct appender *appender, struct stream_batch *batch)
 }
 
 /* A5: returns the batch for the next attempt. */
-static struct stream_batch choose_form(struct appender *appender, struct pending_batch *pending)
+static struct stream_batch choose_form(struct appender *appender, struct pending_batch *pending, struct stream_batch batch)
 {
-	struct stream_batch batch = pending->batch;
 	bool is_compressed = appender->batching != APPENDER_PLAIN && pending->form != BATCH_IS_PLAIN &&
 		compress(appender, &batch);
 
@@ -260,7 +295,7 @@ static void encode_numbered(struct appender *appender, struct pending_batch *pen
 	const struct stream_command command = {.kind = STREAM_APPEND_NUMBERED,
 		.expected = before == &appender->batches ? appender->mark.number : pending_of(before)->mark,
 		.mark = {appender->mark.name, pending->mark},
-		.batch = choose_form(appender, pending)};
+		.batch = choose_form(appender, pending, pending->batch)};
 
 	stream_command_encode(&command, &appender->request);
 }
@@ -273,7 +308,13 @@ static void encode_batch(struct appender *appender, struct pending_batch *pendin
 		.id = pending->publisher,
 		.offset = pending->sent_after.offset,
 		.confirmed = pending_of(appender->batches.next)->batch.first,
-		.batch = choose_form(appender, pending)};
+		.batch = pending->batch};
+
+	if (pending->ids.size > 0)
+		stream_command_add_ids(&command, buffer_bytes(&pending->ids), buffer_bytes(&pending->known),
+			&appender->reduced);
+	pending->skipped = record_mask_count(buffer_bytes(&pending->known));
+	command.batch = choose_form(appender, pending, command.batch);
 	if (pending->sent_after.run != appender->position.run)
 		command.offset = u64_min(command.offset, appender->run_first);
 	stream_command_encode(&command, &appender->request);
@@ -328,9 +369,21 @@ void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 
 /* ---- results ---- */
 
+/* The stream's masks lack the ids that an earlier unconfirmed batch brings. Each such batch would take a round trip. */
+static void predict_known(struct appender *appender)
+{
+	struct record_id_set earlier = {};
+
+	LIST_EACH (node, &appender->batches)
+		record_id_set_add_all(&earlier, buffer_bytes(&pending_of(node)->ids), &pending_of(node)->known);
+	record_id_set_fini(&earlier);
+}
+
 /* A2 */
 static void restart(struct appender *appender, msec at)
 {
+	if (!list_is_empty(&appender->batches) && pending_of(appender->batches.next)->known.size > 0)
+		predict_known(appender);
 	LIST_EACH (node, &appender->batches) {
 		pending_of(node)->is_unknown |= pending_of(node)->ticket != 0;
 		pending_of(node)->ticket = 0;
@@ -427,7 +480,8 @@ static void confirm(struct appender *appender, uint64_t end)
 		appender->last_publisher = pending->publisher;
 		appender->last_number = end_of(pending);
 		appender->confirmed += pending->batch.count;
-		appender->cost -= BATCH_COST + pending->batch.records.size;
+		appender->skipped += pending->skipped;
+		appender->cost -= cost_of(pending);
 		free_pending(pending);
 	}
 	appender->confirmed_end = appender->position.offset;
@@ -439,12 +493,28 @@ static bool is_refusal(enum error reason)
 		reason == ERROR_NOT_ALLOWED;
 }
 
+static void note_ids(struct appender *appender, struct pending_batch *pending, const struct stream_result *result)
+{
+	if (result->kind == STREAM_OVER_LIMIT) {
+		appender->is_full = true;
+	} else if (result->kind == STREAM_APPLIED && result->number > result->number_before) {
+		pending->skipped = pending->batch.count - u64_min(result->added, pending->batch.count);
+	} else if (result->kind == STREAM_OTHER_IDS || result->kind == STREAM_OUT_OF_ORDER) {
+		buffer_clear(&pending->known);
+		buffer_append(&pending->known, result->known);
+	}
+}
+
 /* Returns whether the batch is confirmed. */
 static bool on_batch_result(struct appender *appender, struct pending_batch *pending, const struct client_fact *fact)
 {
 	struct stream_result result;
 
 	pending->ticket = 0;
+	if (fact->reason == ERROR_OLDER_MEMBER && pending->ids.size > 0) {
+		appender->phase = APPENDER_UNSUPPORTED;
+		return false;
+	}
 	if (fact->reason != OK) {
 		pending->is_unknown |= !is_refusal(fact->reason);
 		return false;
@@ -462,6 +532,8 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 	}
 	if (result.run != 0)
 		note_position(appender, &result, result.run_first);
+	if (pending->ids.size > 0)
+		note_ids(appender, pending, &result);
 	if (result.kind == STREAM_EVICTED && pending->is_unknown)
 		appender->phase = APPENDER_EVICTED;
 	/* Within a run, a publisher's number only grows, until the publisher is evicted. */
@@ -632,7 +704,7 @@ void appender_check_invariants(const struct appender *appender)
 		ASSERT(pending->batch.first >= end && !(is_unsent && pending->ticket != 0));
 		ASSERT(!appender_is_named(appender) || pending->mark > appender->mark.number);
 		end = end_of(pending);
-		cost += BATCH_COST + pending->batch.records.size;
+		cost += cost_of(pending);
 		in_flight += pending->ticket != 0;
 	}
 	ASSERT(is_unsent || appender->unsent == &appender->batches);

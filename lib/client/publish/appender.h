@@ -14,6 +14,8 @@
  *
  * A named publisher reads its mark instead, and skips the records up to it. Each batch expects the mark that the batch before
  * it sets. After a mismatch, and at each new member, the appender reads the mark again.
+ *
+ * Records may have ids. The stream refuses a batch that has some known ids, and names them, so the next attempt omits those.
  */
 #ifndef PUBLISHER_APPENDER_H
 #define PUBLISHER_APPENDER_H
@@ -30,7 +32,7 @@ enum appender_phase {
 	APPENDER_EVICTED, /* final: the stream cannot tell whether it has the next record */
 	APPENDER_MARK_FELL, /* final: the next record could leave a gap */
 	APPENDER_MARKS_FULL, /* final: the stream has no room for the name */
-	APPENDER_UNSUPPORTED, /* final: the stream accepts no named publisher until its upgrade has ended */
+	APPENDER_UNSUPPORTED, /* final: the stream accepts no named publisher and no ids until its upgrade has ended */
 	APPENDER_REJECTED /* final: a request or a result was malformed */
 };
 
@@ -63,7 +65,7 @@ struct appender {
 	enum appender_batching batching;
 	bool awaits_restore;
 	bool is_held; /* no batch is sent */
-	bool is_full; /* the last result was a refusal by the quota, or for lack of disk space */
+	bool is_full; /* the last result was a refusal by the quota, or for lack of room for records or ids */
 	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
 	struct stream_position position; /* the latest one */
 	uint64_t run_first; /* of position.run */
@@ -78,6 +80,7 @@ struct appender {
 	/* For a named publisher, the owner sets these two before the first request. Their bytes are borrowed. */
 	struct stream_mark mark; /* the latest one that is known; a lower one is a fault */
 	struct bytes number_field; /* every record must have passed numbering_check */
+
 	uint64_t skipped; /* confirmed records that were certainly not stored by this appender */
 
 	struct form_declaration declaration[APPENDER_DECLARATIONS_MAX]; /* unconfirmed, in order; they precede the batches */
@@ -95,7 +98,7 @@ struct appender {
 	msec linger_until; /* of a small batch */
 	uint64_t incompressible; /* large batches since the last one that was compressed */
 	msec check_until; /* of appender_finish; 0: no check is running */
-	struct buffer request, compressed;
+	struct buffer request, compressed, reduced;
 };
 
 void appender_init(struct appender *appender, msec now);
@@ -110,6 +113,9 @@ bool appender_is_done(const struct appender *appender); /* it has reached the st
  */
 void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
 	const struct stream_position *sent_after);
+/* The same for records with a list of one id each. Then all records of the appender must have ids. */
+void appender_add_with_ids(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
+	struct bytes ids);
 /* Queues a declaration, which is sent before any later batch. Every batch must be confirmed. */
 void appender_declare(struct appender *appender, struct form_declaration declaration);
 

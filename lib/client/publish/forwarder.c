@@ -189,7 +189,8 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 	appender_init(&forwarder->appender, now);
 	forwarder->appender.mark = options->mark;
 	forwarder->appender.number_field = forwarder->numbering.field = options->number_field;
-	ASSERT(options->spool == NULL || !appender_is_named(&forwarder->appender));
+	forwarder->id_reader.field = options->id_field;
+	ASSERT((options->spool != NULL) + appender_is_named(&forwarder->appender) + (options->id_field.size > 0) <= 1);
 	if (options->spool == NULL)
 		return;
 	(void)forwarder_state_decode(past->offsets, inherited);
@@ -340,22 +341,37 @@ static void check_numbers(struct forwarder *forwarder, struct stream_batch *batc
 		forwarder->fault = FORWARDER_BAD_NUMBER;
 }
 
+static void read_ids(struct forwarder *forwarder, struct stream_batch *batch, struct buffer *ids)
+{
+	batch->records = record_id_read(&forwarder->id_reader, batch->records, ids);
+	batch->count = ids->size / RECORD_ID_SIZE;
+	if (forwarder->id_reader.fault != RECORD_ID_OK)
+		forwarder->fault = FORWARDER_BAD_ID;
+}
+
 void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch batch)
 {
 	input_gate_write(&forwarder->input, now, batch);
 	if (forwarder->options.spool != NULL)
 		return;
 	struct stream_batch next = next_batch(forwarder, &batch);
+	struct buffer ids = {};
 
 	if (appender_is_named(&forwarder->appender))
 		check_numbers(forwarder, &next);
+	else if (forwarder->id_reader.field.size > 0)
+		read_ids(forwarder, &next, &ids);
 	struct forwarded_input input = input_at(forwarder, next.first);
 
 	input.end = next.first + next.count;
 	if (next.count > 0)
 		enter_input(forwarder, input);
-	appender_add(&forwarder->appender, now, &forwarder->options.random, next, NULL);
+	if (ids.size > 0)
+		appender_add_with_ids(&forwarder->appender, now, &forwarder->options.random, next, buffer_bytes(&ids));
+	else
+		appender_add(&forwarder->appender, now, &forwarder->options.random, next, NULL);
 	forwarder->queued += next.count;
+	buffer_fini(&ids);
 	blob_drop(batch.records);
 }
 
@@ -501,8 +517,8 @@ struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, 
 		outcome.verdict = FORWARDED_UNSTORED;
 	else if (fault == FORWARDER_REJECTED || fault == FORWARDER_UNSUPPORTED)
 		outcome.verdict = FORWARDED_MALFORMED;
-	else if (fault == FORWARDER_TOO_LONG || fault == FORWARDER_BAD_NUMBER || fault == FORWARDER_MARKS_FULL ||
-		forwarder->damaged > 0 || (spool != NULL && spool->has_damage))
+	else if (fault == FORWARDER_TOO_LONG || fault == FORWARDER_BAD_NUMBER || fault == FORWARDER_BAD_ID ||
+		fault == FORWARDER_MARKS_FULL || forwarder->damaged > 0 || (spool != NULL && spool->has_damage))
 		outcome.verdict = FORWARDED_BAD_DATA;
 	else if (fault == FORWARDER_NEEDS_RESEND || forwarder->appender.losses > 0 ||
 		(forwarder->appender.check == APPENDER_REPLACED && outcome.confirmed > 0) ||

@@ -33,6 +33,7 @@ struct forwarder_options { /* the pointers are borrowed until forwarder_close */
 	struct rate rate;
 	struct stream_mark mark; /* of a named publisher, which has no spool; the stream's number must not be lower */
 	struct bytes number_field; /* of a named publisher */
+	struct bytes id_field; /* has the id of each record; empty: none. It excludes a spool and a mark */
 	bool resends; /* also send the records that the stream may have and cannot recognise */
 	bool skips_long; /* drop spooled records over STREAM_RECORD_MAX, instead of stopping there */
 };
@@ -44,6 +45,7 @@ enum forwarder_fault {
 	FORWARDER_REJECTED,
 	FORWARDER_STORAGE,
 	FORWARDER_BAD_NUMBER, /* of the next record; see `numbering` */
+	FORWARDER_BAD_ID, /* of the next record; see `id_reader` */
 	FORWARDER_MARK_FELL, /* these three are phases of the appender */
 	FORWARDER_MARKS_FULL,
 	FORWARDER_UNSUPPORTED
@@ -63,10 +65,11 @@ struct forwarder {
 	struct input_gate input; /* the owner sets is_urgent */
 	struct appender appender;
 	struct numbering numbering;
+	struct record_id_reader id_reader;
 	struct forwarder_state inherited; /* from the last start */
 	struct forwarded_input last_input;
 	uint64_t input_end; /* without a spool: the number of records, once the input is complete */
-	enum forwarder_fault fault; /* of reading the journal or the numbers */
+	enum forwarder_fault fault; /* of reading the journal, the numbers or the ids */
 	uint64_t queued; /* the number of the next record for the appender */
 	uint64_t synced; /* the offset of the next batch that the journal reports */
 	uint64_t sending_version; /* of the offsets that allow sending; 0: they were not put */
@@ -99,7 +102,7 @@ void forwarder_check(const struct forwarder *forwarder); /* asserts the invarian
 enum forwarder_verdict {
 	FORWARDED_UNSTORED, /* the spool has failed, or records did not fit */
 	FORWARDED_MALFORMED, /* or unsupported */
-	FORWARDED_BAD_DATA, /* spooled records are damaged or too long, a number is invalid, or no mark fits */
+	FORWARDED_BAD_DATA, /* spooled records are damaged or too long, a number or id is invalid, or no mark fits */
 	FORWARDED_UNKNOWN, /* running the command again may repeat records, or confirmed records may be lost */
 	FORWARDED_SPOOLED, /* the spool has the rest of the input */
 	FORWARDED_NONE, /* running the command again repeats no record */

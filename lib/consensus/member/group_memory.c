@@ -430,6 +430,11 @@ const struct voter_budgets *group_memory_voters(const struct group *group)
 	return &group->memory.voters;
 }
 
+uint64_t group_memory_own_budget(const struct group *group)
+{
+	return group->memory.share.budget > 0 ? group->memory.share.budget : UINT64_MAX;
+}
+
 uint64_t group_memory_log_max(const struct group *group)
 {
 	return group->memory.share.log_max;
@@ -438,7 +443,7 @@ uint64_t group_memory_log_max(const struct group *group)
 uint64_t group_memory_transfer_max(const struct group *group)
 {
 	const struct memory_watch *memory = &group->memory;
-	uint64_t budget = u64_min(memory->share.budget > 0 ? memory->share.budget : UINT64_MAX, memory->peers_budget);
+	uint64_t budget = u64_min(group_memory_own_budget(group), memory->peers_budget);
 
 	return u64_max(budget / MEMORY_TRANSFERS_SHARE / u64_max(group->peers.count, 2), TRANSFER_MIN);
 }

@@ -53,6 +53,7 @@ uint64_t group_memory_disk_need(const struct group *group);
 uint64_t group_memory_state_size(const struct group *group); /* bytes; see state_ops.size */
 struct memory_use group_memory_use(const struct group *group); /* O(1) */
 const struct voter_budgets *group_memory_voters(const struct group *group); /* borrowed until the next turn */
+uint64_t group_memory_own_budget(const struct group *group); /* of the share; UINT64_MAX before it is set */
 uint64_t group_memory_log_max(const struct group *group); /* of the share; a stream scales its buffers by it */
 uint64_t group_memory_room(const struct group *group); /* the growth that would be admitted now */
 uint64_t group_memory_growth(const struct group *group, struct bytes command); /* what admission would charge now */
@@ -86,8 +87,8 @@ void group_pacing_set(struct group *group, const struct group_pacing *pacing, vo
 /* There is room again. The group takes a turn when its owner next reads effects or facts. */
 void group_pacing_resume(struct group *group);
 /*
- * Like group_answer with OK, for a GROUP_QUESTION that has no effect. If the answer cannot be sent yet, it is discarded, and the
- * question is repeated once room is reserved for an answer of that size.
+ * Like group_answer with OK, for a GROUP_QUESTION that has no effect. If the answer cannot be sent yet, it is discarded, and
+ * the question is repeated once room is reserved for an answer of that size.
  */
 void group_offer_answer(struct group *group, msec now, uint64_t ticket, struct bytes answer);
 

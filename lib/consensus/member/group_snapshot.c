@@ -334,12 +334,13 @@ static uint64_t log_growth(const struct group *group)
 
 /*
  * A snapshot costs time in proportion to its size, so a larger one is written less often. It frees nothing of a log that has
- * only added data, so such a log may be as large as the snapshot.
+ * only added data, so such a log may be as large as the snapshot. That is always so if the data is in an annex.
  */
 static bool has_log_grown(const struct group *group)
 {
 	bool is_scaled = group->options.durable && group->options.compact_entries == 0;
-	uint64_t share = kept_size(group) / LOG_SHARE + u64_min(state_growth(group), kept_size(group));
+	uint64_t added = group_annex_exists(group) ? UINT64_MAX : state_growth(group);
+	uint64_t share = kept_size(group) / LOG_SHARE + u64_min(added, kept_size(group));
 	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
 
 	if (log_growth(group) > group_release_log_max(group))

@@ -40,6 +40,9 @@ const struct setting_row setting_rows[SETTINGS] = {
 	[SETTING_KEEP_DONE] = {"keep-done", "pqueue", SETTING_AS_DURATION,
 		SETTING_IS_EDITABLE | SETTING_TAKES_NONE | SETTING_IS_ONLY_LOGGED, AT(keep_done), .least = 1,
 		.most = SETTING_KEEP_DONE_MAX, .value = "DUR", .help = "keep done jobs and their results for DUR"},
+	[SETTING_DEDUP] = {"dedup", "stream", SETTING_AS_DURATION, SETTING_IS_EDITABLE | SETTING_IS_ONLY_LOGGED, AT(dedup),
+		.least = SETTING_DEDUP_MIN, .most = SETTING_DEDUP_MAX, .value = "DUR",
+		.help = "remember the ids of records for DUR (10m)"},
 };
 
 /* ---- one field ---- */
@@ -170,6 +173,7 @@ struct store_settings store_settings_defaults(const char *kind)
 	const struct retry_policy *retry = strcmp(kind, "pqueue") == 0 ? &retry_policy_of_queues : &retry_policy_of_groups;
 	const struct store_settings all = {.named = store_settings_of_kind(kind),
 		.keep = STREAM_KEEP_ALL,
+		.dedup = SETTING_DEDUP_DEFAULT,
 		.attempts = retry->attempts,
 		.backoff = retry->backoff};
 
@@ -207,12 +211,15 @@ struct store_settings store_settings_select(const struct store_settings *setting
 
 uint64_t store_settings_needs(const struct store_settings *settings)
 {
-	return store_settings_has(settings, SETTING_KEEP_DONE) ? SKILL_V0_9 : 0;
+	return settings->named & (SETTING_BIT(SETTING_KEEP_DONE) | SETTING_BIT(SETTING_DEDUP)) ? SKILL_V0_9 : 0;
 }
 
 struct store_settings store_settings_portable(const struct store_settings *settings)
 {
-	return store_settings_select(settings, settings->keep_done > 0 ? UINT32_MAX : ~SETTING_BIT(SETTING_KEEP_DONE));
+	uint32_t defaults = (settings->keep_done == 0 ? SETTING_BIT(SETTING_KEEP_DONE) : 0) |
+		(settings->dedup == SETTING_DEDUP_DEFAULT ? SETTING_BIT(SETTING_DEDUP) : 0);
+
+	return store_settings_select(settings, ~defaults);
 }
 
 const char *store_settings_key(enum setting setting)

@@ -23,6 +23,9 @@
 #define SETTING_REPLICAS_MAX 5
 #define SETTING_QUOTA_MIN 65536 /* bytes */
 #define SETTING_KEEP_DONE_MAX (UINT64_C(3650) * 86400000) /* msec */
+#define SETTING_DEDUP_DEFAULT 600000 /* msec */
+#define SETTING_DEDUP_MIN 1000 /* msec */
+#define SETTING_DEDUP_MAX (UINT64_C(3650) * 86400000) /* msec */
 
 struct cbor;
 
@@ -38,6 +41,7 @@ enum setting {
 	SETTING_ATTEMPTS,
 	SETTING_BACKOFF,
 	SETTING_KEEP_DONE,
+	SETTING_DEDUP,
 	SETTINGS
 };
 
@@ -58,6 +62,7 @@ struct store_settings {
 	uint64_t attempts; /* before a job or record fails; or RETRY_UNLIMITED */
 	struct backoff_range backoff;
 	uint64_t keep_done; /* msec for which a queue keeps its done jobs; 0: it keeps none */
+	uint64_t dedup; /* msec for which a stream remembers the id of a record */
 };
 
 /* It selects the C type of the field, its encoding, its parser and its printer. */

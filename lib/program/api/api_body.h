@@ -49,6 +49,8 @@ enum api_member {
 	API_AS,
 	API_NUMBER_BY,
 	API_AFTER_MARK,
+	API_ID,
+	API_ID_BY,
 	API_NO_COMPRESS,
 	API_FROM_OFFSET,
 	API_TO_OFFSET,
@@ -102,7 +104,7 @@ enum api_syntax {
 	SYNTAX_NUMBER,
 	SYNTAX_DURATION,
 	SYNTAX_POSITION,
-	SYNTAX_SETTING /* a number or a string, which api_settings.h checks */
+	SYNTAX_SETTING /* a number or a string, which its user checks */
 };
 
 struct api_rule {

@@ -91,6 +91,8 @@ static void put_route(const char *kind, const struct api_route *route, struct bu
 		put_literal(out, NULL, "{'name':'priority','in':'query','schema':{'type':'string','default':'0'}}");
 	if (api_route_media(route) == API_TAKES_RAW)
 		put_literal(out, NULL, "{'name':'headers','in':'query','schema':{'type':'string'}}");
+	if (api_route_takes_key(route))
+		put_literal(out, NULL, "{'name':'" API_KEY_HEADER "','in':'header','schema':{'type':'string'}}");
 	json_put_close(out, "]");
 	name_operation(kind, route->name, id);
 	snprintf(text, sizeof text, "Works like mosaik-%s %s.", kind, route->name);

@@ -268,6 +268,39 @@ bool api_operands_records(const struct api_request *request, struct buffer *out,
 	return true;
 }
 
+static bool read_ids(struct bytes field, struct bytes records, struct buffer *out, struct api_error *error)
+{
+	struct record_id_reader reader = {.field = field};
+	char fault[RECORD_ID_TEXT_SIZE];
+
+	(void)record_id_read(&reader, records, out);
+	if (reader.fault != RECORD_ID_OK) {
+		record_id_describe(&reader, fault);
+		return api_fail(error, 400, "record-id", "%s", fault);
+	}
+	return records.size + (reader.count - 1) * RECORD_ID_COST <= STREAM_BATCH_MAX ||
+		api_fail(error, 400, "too-large", "the records, with %d bytes for each id, exceed the limit of %u bytes",
+			RECORD_ID_COST, STREAM_RECORD_MAX);
+}
+
+bool api_operands_ids(const struct api_request *request, struct bytes records, struct buffer *out, struct api_error *error)
+{
+	const bool is_field = request->member[API_ID_BY].name != NULL;
+	const struct api_value *value = &request->member[is_field ? API_ID_BY : API_ID];
+	struct buffer text = {};
+
+	if (!document_text(value->json, &text))
+		buffer_append(&text, value->json);
+	bool is_valid = text.size > 0 || api_fail(error, 400, "usage", "'%s' is empty", value->name);
+
+	if (is_valid && is_field)
+		is_valid = read_ids(buffer_bytes(&text), records, out, error);
+	else if (is_valid)
+		record_id_append(out, record_id_of(buffer_bytes(&text)));
+	buffer_fini(&text);
+	return is_valid;
+}
+
 bool api_operands_publisher(const struct api_request *request, struct buffer *out, struct api_error *error)
 {
 	return (document_text(request->member[API_AS].json, out) && stream_mark_is_name(buffer_bytes(out))) ||

@@ -33,6 +33,8 @@ bool api_operands_steps(const struct api_request *request, const struct collecti
 	struct api_error *error);
 /* Fills an empty buffer with the records of an `append` or `append.raw`, in the form of records/records.h. */
 bool api_operands_records(const struct api_request *request, struct buffer *out, struct api_error *error);
+/* Fills an empty buffer with the ids of those records, from the member `id` or `id_by`. */
+bool api_operands_ids(const struct api_request *request, struct bytes records, struct buffer *out, struct api_error *error);
 /* These two fill an empty buffer with the member `as` or `number_by`. The second also checks the numbers of the records. */
 bool api_operands_publisher(const struct api_request *request, struct buffer *out, struct api_error *error);
 bool api_operands_number_field(const struct api_request *request, struct bytes records, struct buffer *out,

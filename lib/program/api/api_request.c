@@ -158,6 +158,7 @@ static bool check_combinations(const struct api_request *request, struct api_for
 	static const enum api_member conflicts[][2] = {{API_KEY, API_PREFIX}, {API_DELETE, API_TTL}, {API_KEYS, API_TTL},
 		{API_KEYS, API_PREFIX}, {API_IF_REVISION, API_PREFIX}, {API_KEY, API_ALL}, {API_KEYS, API_ALL},
 		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}, {API_AS, API_PUBLISHER},
+		{API_ID, API_ID_BY}, {API_ID, API_AS}, {API_ID, API_PUBLISHER}, {API_ID_BY, API_AS}, {API_ID_BY, API_PUBLISHER},
 		{API_RUNNING, API_DELAYED}, {API_RUNNING, API_TAKEN}, {API_RUNNING, API_FAILED}, {API_RUNNING, API_DESC},
 		{API_DELAYED, API_TAKEN}, {API_DELAYED, API_FAILED}, {API_DELAYED, API_DESC}, {API_RETRY, API_ATTEMPTS},
 		{API_REPLACE, API_IF_ABSENT}, {API_EVICT, API_NO_EVICT}, {API_DONE, API_TAKEN}, {API_DONE, API_FAILED},
@@ -261,6 +262,26 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 	return check_combinations(out, form, error) && (out->kind != API_STREAM || read_for_stream(out, error));
 }
 
+void api_request_identify(struct api_request *request, struct bytes key, struct bytes body)
+{
+	const struct api_value *member = request->member;
+
+	if (key.size == 0 || !api_route_takes_key(request->route) || member[API_ID].name || member[API_ID_BY].name ||
+		member[API_AS].name || member[API_PUBLISHER].name)
+		return;
+	buffer_clear(&request->key);
+	buffer_append(&request->key, key);
+	if (request->action == API_DO_APPEND)
+		request->id = record_id_derive(record_id_of(key), body);
+}
+
+void api_request_push_under_key(struct api_request *request)
+{
+	request->verb = verb_find(COLLECTION_PQUEUE, "push");
+	request->member[API_KEY] = (struct api_value){"key", buffer_bytes(&request->key), .encoding = API_IS_PLAIN};
+	request->member[API_IF_ABSENT] = (struct api_value){.name = "if_absent", .number = 1};
+}
+
 void api_request_select_json(struct api_request *request)
 {
 	if (request->answer >= API_GIVES_ENTRIES)
@@ -278,6 +299,7 @@ void api_request_fini(struct api_request *request)
 {
 	buffer_fini(&request->object);
 	buffer_fini(&request->priority);
+	buffer_fini(&request->key);
 	buffer_fini(&request->offsets);
 	criteria_free(request->selection.criteria);
 	request->selection.criteria = NULL;

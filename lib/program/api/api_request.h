@@ -10,6 +10,7 @@
 #include "program/api/api_selection.h"
 #include "program/api/api_settings.h"
 #include "mesh/access/permission.h"
+#include "streams/records/record_id.h"
 
 #define API_NAME_MAX 128 /* bytes */
 
@@ -29,6 +30,8 @@ struct api_request {
 	struct id token; /* the hash of the caller's; zero: the gateway has none */
 	struct buffer object; /* the body */
 	struct buffer priority; /* from the query */
+	struct buffer key; /* see api_request_identify; empty: none */
+	struct record_id id; /* of an append with a key: it covers the key and the body */
 	struct api_value member[API_MEMBERS];
 	struct api_selection selection; /* of a stream */
 	struct api_group group; /* of a route for consumer groups that has `as` */
@@ -45,6 +48,12 @@ bool api_request_read_path(const char *path, struct api_request *request, struct
 /* path: percent-encoded. An empty body means {}. *out needs api_request_fini, also if this returns false. */
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error);
 bool api_request_decode(struct bytes encoded, struct buffer *out); /* appends; false: a % lacks its two digits */
+/*
+ * Sets the key by which a retry is recognised, in place of an earlier one. It has no effect if the key is empty, if the route
+ * takes none, or if the body has its own ids or numbers.
+ */
+void api_request_identify(struct api_request *request, struct bytes key, struct bytes body);
+void api_request_push_under_key(struct api_request *request); /* makes an add.raw with a key a `push` with if_absent */
 void api_request_select_json(struct api_request *request); /* sets `framing`; no effect on a watch */
 void api_request_fini(struct api_request *request);
 

@@ -14,6 +14,7 @@
 #define WATCH_OPTIONS (API_BIT(API_INITIAL) | API_BIT(API_CURSOR))
 #define PUBLISHER_OPTIONS (API_BIT(API_PUBLISHER) | API_BIT(API_NUMBER) | API_BIT(API_AFTER))
 #define MARK_OPTIONS (API_BIT(API_AS) | API_BIT(API_NUMBER_BY) | API_BIT(API_AFTER_MARK))
+#define ID_OPTIONS (API_BIT(API_ID) | API_BIT(API_ID_BY))
 #define FILTERS (API_BIT(API_KEY) | API_BIT(API_PREFIX))
 #define FILTER_OPTIONS (API_BIT(API_PREFIX) | API_BIT(API_WHERE))
 #define RANGE_OPTIONS (API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_COUNT) | API_BIT(API_RUN))
@@ -65,7 +66,9 @@ static const struct api_extra {
 	{"lock", "renew", API_DO_RENEW_LOCK, API_GIVES_LEASE, {API_BIT(API_LEASE), 0}, RENEW_SUMMARY},
 	{"lock", "release", API_DO_RELEASE, API_GIVES_DONE, {API_BIT(API_LEASE), 0}, "Release the lock."},
 	{"stream", "append", API_DO_APPEND, API_GIVES_APPEND,
-		{0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | API_BIT(API_NO_COMPRESS) | PUBLISHER_OPTIONS | MARK_OPTIONS},
+		{0,
+			API_BIT(API_DATA) | API_BIT(API_RECORDS) | API_BIT(API_NO_COMPRESS) | PUBLISHER_OPTIONS | MARK_OPTIONS |
+				ID_OPTIONS},
 		"Commit records."},
 	{"stream", "append.raw", API_DO_APPEND, API_GIVES_APPEND, {0, 0}, "Commit the body as one record."},
 	{"stream", "append.lines", API_DO_APPEND, API_GIVES_APPEND, {0, 0}, "Commit each line of the body as a record."},
@@ -204,6 +207,11 @@ enum api_media api_route_media(const struct api_route *route)
 	const char *suffix = strchr(route->name, '.');
 
 	return !suffix ? API_TAKES_JSON : strcmp(suffix, ".lines") == 0 ? API_TAKES_LINES : API_TAKES_RAW;
+}
+
+bool api_route_takes_key(const struct api_route *route)
+{
+	return route->action == API_DO_APPEND || strcmp(route->name, API_ADD_RAW) == 0;
 }
 
 bool api_route_has_settings(const struct api_route *route)

@@ -12,6 +12,7 @@
 #define API_STREAM (COLLECTION_KINDS + 1)
 #define API_KINDS (COLLECTION_KINDS + 2)
 #define API_REGISTRY API_KINDS /* only channels have this kind */
+#define API_KEY_HEADER "Idempotency-Key"
 #define API_ADD_RAW "add.raw"
 
 enum api_action {
@@ -99,6 +100,7 @@ struct api_route {
 const char *api_kind_name(unsigned kind);
 const struct api_route *api_routes(unsigned kind); /* static; ends with a row without a name */
 enum api_media api_route_media(const struct api_route *route);
+bool api_route_takes_key(const struct api_route *route); /* in API_KEY_HEADER */
 bool api_route_has_settings(const struct api_route *route); /* then its form is one of api_settings.h */
 /* Returns the member for the operand at this position of verb.spec. If the verb repeats, the next member is its array. */
 enum api_member api_operand_member(const struct verb *verb, size_t position);

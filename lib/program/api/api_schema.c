@@ -153,7 +153,7 @@ static void put_number_or_string(const struct api_rule *rule, struct buffer *out
 	open_schema(NULL, "string", out);
 	if (rule->syntax == SYNTAX_POSITION)
 		json_put_text(out, "example", "-10m");
-	else
+	else if (rule->syntax == SYNTAX_NUMBER)
 		json_put_text(out, "pattern", "^[0-9]+$");
 	json_put_close(out, "}]}");
 }
@@ -196,7 +196,7 @@ static void put_operand(enum api_member member, struct buffer *out)
 		put_data(rule->name, rule->syntax == SYNTAX_DATA_ARRAY, out);
 	else if (member == API_STEPS)
 		put_list(rule->name, "Step", out);
-	else if (member == API_AFTER_MARK || rule->syntax == SYNTAX_POSITION)
+	else if (member == API_AFTER_MARK || member == API_ID || rule->syntax == SYNTAX_POSITION)
 		put_number_or_string(rule, out);
 	else if (member == API_ATTEMPTS)
 		put_setting(API_DO_EDIT, SETTING_ATTEMPTS, out);

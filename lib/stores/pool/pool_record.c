@@ -19,6 +19,7 @@ static const struct field_row spec_fields[] = {
 	FIELD_NUMBER(3, struct pool_spec, retry.backoff.last, RETRY_DELAY_MAX),
 	FIELD_NUMBER(10, struct pool_spec, deletes_finished, 1),
 	FIELD_NUMBER(11, struct pool_spec, keep_done, SETTING_KEEP_DONE_MAX),
+	FIELD_NUMBER(12, struct pool_spec, dedup, SETTING_DEDUP_MAX),
 	FIELDS_END,
 };
 

@@ -40,6 +40,7 @@ struct pool_spec {
 	bool deletes_finished; /* likewise; see struct stream_retention */
 	struct retry_policy retry; /* the backoff, and the attempts of a queue; a default is unset, so that 0.7 accepts it */
 	uint64_t keep_done; /* msec, of a queue; 0: none */
+	uint64_t dedup; /* msec, of a stream; 0: the default */
 	uint8_t replicas; /* 1, 3 or 5; in a request, 0 selects the default */
 	char tag[POOL_NAME_MAX + 1]; /* that every host must have; empty: none */
 };

@@ -16,6 +16,7 @@ struct pool_spec pool_settings_to_spec(const char *kind, const char *name, const
 	struct pool_spec spec = {.capacity = all.capacity,
 		.quota = all.quota,
 		.keep_done = all.keep_done,
+		.dedup = all.dedup != defaults.dedup ? all.dedup : 0,
 		.timing = (enum store_timing)all.timing,
 		.keep_bytes = all.keep.bytes,
 		.keep_age = all.keep.age,
@@ -45,6 +46,8 @@ struct store_settings pool_settings_from_spec(const struct pool_spec *spec)
 		store_settings_set_number(&all, SETTING_QUOTA, spec->quota);
 	all.capacity = spec->capacity;
 	all.keep_done = spec->keep_done;
+	if (spec->dedup > 0)
+		all.dedup = spec->dedup;
 	all.keep = (struct stream_retention){spec->keep_bytes, spec->keep_age, spec->deletes_finished};
 	if (spec->attempts > 0)
 		all.attempts = spec->attempts;

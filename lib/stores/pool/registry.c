@@ -214,7 +214,7 @@ uint64_t registry_spec_needs(const struct pool_spec *spec)
 {
 	bool is_stream = strcmp(spec->kind, "stream") == 0;
 
-	if ((is_stream && spec->quota > 0) || spec->keep_done > 0)
+	if ((is_stream && spec->quota > 0) || spec->keep_done > 0 || spec->dedup > 0)
 		return SKILL_V0_9;
 	return near_is_long_hex(spec->tag) || (is_stream && near_is_long_hex(spec->name)) ? SKILL_V0_9 : 0;
 }

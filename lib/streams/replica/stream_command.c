@@ -21,7 +21,9 @@ enum {
 	BATCH = 1 << 9,
 	BYTES = 1 << 10,
 	MARK = 1 << 11,
-	FIELDS = 12
+	IDS = 1 << 12,
+	OMITTED = 1 << 13,
+	FIELDS = 14
 };
 
 #define VERIFIED 32 /* added to the kind */
@@ -42,6 +44,8 @@ static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_SET_MARK] = MARK,
 	[STREAM_RESTORE_FORMS] = ID | BYTES,
 	[STREAM_APPEND_STAGED] = ID | EXPECTED | VERSION | EXPECTED_RUN | MARK | BATCH,
+	[STREAM_APPEND_ONCE] = ID | OFFSET | CONFIRMED | BATCH | IDS | OMITTED,
+	[STREAM_AGE_IDS] = TERM | OFFSET | EXPECTED | VERSION,
 };
 
 static size_t item_count(unsigned set)
@@ -90,6 +94,10 @@ void stream_command_encode(const struct stream_command *command, struct buffer *
 		put_batch(out, &command->batch);
 	if (set & BYTES)
 		cbor_put_bytes(out, command->bytes);
+	if (set & IDS) {
+		cbor_put_bytes(out, command->ids);
+		cbor_put_bytes(out, command->omitted);
+	}
 }
 
 enum error stream_command_decode(struct bytes encoded, struct stream_command *out)
@@ -124,6 +132,10 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 		read.mark = stream_mark_get(&in);
 	if (set & (BATCH | BYTES))
 		read.bytes = cbor_bytes(&in);
+	if (set & IDS) {
+		read.ids = cbor_bytes(&in);
+		read.omitted = cbor_bytes(&in);
+	}
 	if (cbor_end(&in) != OK || (set & BATCH && (!stream_batch_next(&read.bytes, &read.batch) || read.bytes.size > 0)))
 		return ERROR_MALFORMED;
 	if (read.mark.run != 0 && read.kind != STREAM_APPEND_STAGED)
@@ -146,6 +158,21 @@ bool stream_command_is_append(const struct stream_command *command)
 	return fields[command->kind] & BATCH;
 }
 
+void stream_command_add_ids(struct stream_command *append, struct bytes ids, struct bytes known, struct buffer *room)
+{
+	size_t omitted = record_mask_count(known);
+
+	append->kind = STREAM_APPEND_ONCE;
+	append->ids = ids;
+	if (omitted == 0 || omitted >= ids.size / RECORD_ID_SIZE) /* a batch of known ids needs no mask */
+		return;
+	buffer_clear(room);
+	record_mask_omit(known, append->batch.records, room);
+	append->omitted = known;
+	append->batch.records = buffer_bytes(room);
+	append->batch.count -= omitted;
+}
+
 bool stream_command_may_delete(const struct stream_command *command)
 {
 	return command->kind == STREAM_TRIM || command->kind == STREAM_EXPIRE || command->kind == STREAM_PUT_GROUP;
@@ -158,10 +185,11 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 
 	(void)state;
 	if (settings_is_edit(encoded) && settings_edit_decode(encoded, &edit) == OK)
-		return store_settings_has(&edit, SETTING_QUOTA) ? SKILL_V0_9 : 0;
+		return store_settings_has(&edit, SETTING_QUOTA) ? SKILL_V0_9 : store_settings_needs(&edit);
 	if (stream_command_decode(encoded, &command) != OK)
 		return 0;
-	if (command.kind == STREAM_RESTORE_FORMS || command.kind == STREAM_APPEND_STAGED)
+	if (command.kind == STREAM_RESTORE_FORMS || command.kind == STREAM_APPEND_STAGED ||
+		command.kind == STREAM_APPEND_ONCE || command.kind == STREAM_AGE_IDS)
 		return SKILL_V0_9;
 	if (command.kind == STREAM_RESTORE_ITEMS)
 		return stream_state_items_needs(command.bytes);
@@ -192,9 +220,11 @@ void stream_result_encode(const struct stream_result *result, struct buffer *out
 	const uint64_t number[] = {result->kind, result->first, result->next, result->added, result->run, result->run_first,
 		result->number_before, result->number, result->evicted};
 
-	cbor_put_array(out, sizeof number / sizeof number[0]);
+	cbor_put_array(out, sizeof number / sizeof number[0] + (result->known.size > 0));
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
 		cbor_put_uint(out, number[i]);
+	if (result->known.size > 0)
+		cbor_put_bytes(out, result->known);
 }
 
 enum error stream_result_decode(struct bytes encoded, struct stream_result *out)
@@ -202,13 +232,16 @@ enum error stream_result_decode(struct bytes encoded, struct stream_result *out)
 	struct stream_result read;
 	uint64_t *const number[] = {&read.first, &read.next, &read.added, &read.run, &read.run_first, &read.number_before,
 		&read.number, &read.evicted};
+	const size_t least = 1 + sizeof number / sizeof number[0];
 	struct cbor in;
 
-	cbor_init_array(&in, encoded, 1 + sizeof number / sizeof number[0]);
-	read.kind = (enum stream_result_kind)cbor_uint_up_to(&in, STREAM_OVER_LIMIT);
+	size_t count = cbor_init_list(&in, encoded, least + 1);
+
+	read.kind = (enum stream_result_kind)cbor_uint_up_to(&in, STREAM_OTHER_IDS);
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
 		*number[i] = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
-	if (cbor_end(&in) != OK)
+	read.known = count > least ? cbor_bytes(&in) : (struct bytes){};
+	if (cbor_end(&in) != OK || count != least + (read.known.size > 0))
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;

@@ -5,7 +5,7 @@
  * A stream grants no client sessions.
  *
  * A replica may refuse a batch before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space, or that the
- * quota is reached. ERROR_BUSY means that the stream is starting or being restored. The publisher can retry after both.
+ * quota or the limit of ids is reached. ERROR_BUSY means that the stream is starting or being restored. Retry after both.
  *
  * A client may compress the batches of the APPEND commands and RESTORE_PAGE. The replica that admits the command refuses
  * a bad frame with ERROR_MALFORMED. It then sets `is_verified`. An unverified one, as in the logs of 0.5, is STREAM_INVALID.
@@ -16,12 +16,14 @@
 #define REPLICATED_STREAM_COMMAND_H
 
 #include "consensus/state/stream_retention.h"
+#include "streams/records/record_id.h"
 #include "streams/replica/stream_batch.h"
 #include "streams/replica/stream_mark.h"
 
 #define STREAM_PUBLISHERS_MAX 16384
 #define STREAM_CHECKPOINT_MAX (1000u * KIB) /* bytes for one consumer group */
 #define STREAM_CHECKPOINTS_MAX (64u * MIB) /* bytes for all of them; no further group is created beyond that */
+#define STREAM_COMMAND_IDS_MAX 65536
 #define STREAM_ANY_VERSION UINT64_MAX
 #define STREAM_ATTEMPTS_DEFAULT 5 /* for each record of a consumer group */
 
@@ -65,10 +67,19 @@ enum stream_command_kind {
 	 * As APPEND_NUMBERED, for a stage. The stored mark must also have `expected_run`, the new one needs a run, and the
 	 * batch may be empty. id, version: unless the version is 0, a DECLARE that precedes the records. Needs SKILL_V0_9.
 	 */
-	STREAM_APPEND_STAGED
+	STREAM_APPEND_STAGED,
+	/*
+	 * As APPEND, for records with `ids`. A single id covers the whole batch. Otherwise each record has one, and the batch
+	 * lacks the records in the mask `omitted`, which still have their ids and numbers. The batch is stored only if the mask
+	 * has exactly the ids that the stream knows or that the command repeats. If it knows all, only the numbers advance.
+	 * The stream must have all of the numbers or none. Needs SKILL_V0_9.
+	 */
+	STREAM_APPEND_ONCE,
+	/* term. expected: the clock of the ids. offset: msec since it got that value. version: the window. Needs SKILL_V0_9. */
+	STREAM_AGE_IDS
 };
 
-#define STREAM_COMMAND_LAST STREAM_APPEND_STAGED
+#define STREAM_COMMAND_LAST STREAM_AGE_IDS
 
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */
 struct stream_command {
@@ -80,6 +91,7 @@ struct stream_command {
 	struct stream_mark mark;
 	struct stream_batch batch;
 	struct bytes bytes;
+	struct bytes ids, omitted; /* a list and a mask of record_id.h; the mask must not end with a zero byte */
 	bool is_verified; /* the command has compressed batches, and a replica has checked them; adds 32 to the encoded kind */
 };
 
@@ -89,7 +101,8 @@ enum stream_result_kind {
 	STREAM_REJECTED, /* a condition of the command does not hold. APPEND: retry, because the stream is not open */
 	STREAM_OUT_OF_ORDER, /* an earlier record is missing, or the mark is not the expected one */
 	STREAM_EVICTED, /* the publisher may have been evicted, so the records may already be stored */
-	STREAM_OVER_LIMIT /* there are too many consumer groups or marks */
+	STREAM_OVER_LIMIT, /* there are too many consumer groups, marks or ids */
+	STREAM_OTHER_IDS /* APPEND_ONCE: send it again with `known` as its mask */
 };
 
 struct stream_result {
@@ -100,12 +113,15 @@ struct stream_result {
 	/* APPEND: the publisher's next number before and after the command; 0: unknown. Only a new run lowers it. */
 	uint64_t number_before, number;
 	uint64_t evicted; /* no evicted publisher has a record from this offset on */
+	struct bytes known; /* APPEND_ONCE, with OTHER_IDS and OUT_OF_ORDER: the mask of its known ids. Borrowed */
 };
 
 void stream_command_encode(const struct stream_command *command, struct buffer *out); /* appends */
 MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_command *out); /* does not check records */
 bool stream_command_has_compressed(const struct stream_command *command);
 bool stream_command_is_append(const struct stream_command *command);
+/* Makes an APPEND with a plain batch an APPEND_ONCE, which borrows the bytes. The batch may then point into `room`. */
+void stream_command_add_ids(struct stream_command *append, struct bytes ids, struct bytes known, struct buffer *room);
 bool stream_command_may_delete(const struct stream_command *command); /* records */
 /* As `needs` of state/state.h. */
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded);

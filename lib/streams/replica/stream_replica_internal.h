@@ -5,6 +5,7 @@
  *      stream_replica_tail.c     appends to the journal, and cuts it without losing records
  *      stream_replica_voters.c   what a quorum decides: the time, the admission of batches, and the leader's commands
  *      stream_replica_clock.c    the ages of records: expiry, and searches by time
+ *      stream_replica_ids.c      the age and the memory of the ids of records
  *      stream_replica_fetch.c    finds a record in the backlog, in the journal or at another replica
  *      stream_replica_compare.c  compares the journal with the leader's before a snapshot is fetched
  *      stream_replica_repair.c   catching up, the scan for damage, and repairs
@@ -132,6 +133,8 @@ struct stream_replica {
 	msec observed_at, observe_at; /* the last observation, and the earliest next one */
 	msec ignored_step; /* see stream_replica_status */
 
+	msec id_clock, id_clock_seen_at; /* see stream_ids.h; the leader has seen it unchanged since then */
+
 	struct list requests; /* see stream_replica_requests.c */
 	size_t request_count;
 
@@ -220,6 +223,10 @@ uint64_t stream_clock_first_kept(const struct stream_replica *replica, struct st
  * held: the records from this offset on must stay; UINT64_MAX: no replica holds any.
  */
 bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, uint64_t held, struct stream_command *out);
+
+/* stream_replica_ids.c */
+void stream_replica_observe_ids(struct stream_replica *replica, const struct annex_view *view); /* in every turn */
+bool stream_replica_next_aging(const struct stream_replica *replica, uint64_t term, struct stream_command *out); /* if due */
 
 /* stream_replica_fetch.c */
 void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request); /* ignores a duplicate */

@@ -315,7 +315,8 @@ static void lead(struct stream_replica *replica, uint64_t term, const struct vot
 		propose(replica,
 			&(struct stream_command){STREAM_START_RUN, *history, term,
 				.retention = first_retention(replica, poll)});
-	else if (stream_clock_next_expiry(replica, term, first_held(replica), &expiry))
+	else if (stream_replica_next_aging(replica, term, &expiry) ||
+		stream_clock_next_expiry(replica, term, first_held(replica), &expiry))
 		propose(replica, &expiry);
 	if (poll->successor && is_unfit_to_lead(replica) && replica->now >= replica->transfer_at) {
 		replica->transfer_at = replica->now + TRANSFER_EVERY;
@@ -341,6 +342,7 @@ void stream_voters_turn(struct stream_replica *replica)
 		replica->gate.clock_ahead = time_of(&poll).latest - replica->now;
 		stream_clock_observe(replica, &view, time_of(&poll).earliest);
 	}
+	stream_replica_observe_ids(replica, &view);
 	replica->gate.quota = group_settings_effective_quota(replica->options.group);
 	replica->gate.is_cut_off = id_is_zero(&view.leader) || view.needs_snapshot;
 	stream_state_set_gate(group_state(replica->options.group), replica->gate);

@@ -21,6 +21,13 @@ static bool is_at_quota(const struct stream_state *state, uint64_t pending)
 	return state->gate.quota > 0 && state->summary.extents.bytes + pending >= state->gate.quota;
 }
 
+/* As with the quota, the batch that crosses a limit is admitted. */
+static bool lacks_room_for(const struct stream_state *state, struct bytes ids)
+{
+	return (state->gate.lacks_id_memory || record_id_set_count(&state->ids.set) >= STREAM_IDS_ADMITTED) &&
+		!stream_ids_has_all(&state->ids, ids);
+}
+
 static enum stream_intake intake_of(const struct stream_state *state)
 {
 	if (!id_is_zero(&state->summary.backup))
@@ -88,6 +95,8 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 	if (is_append && intake_of(state) == STREAM_IS_RESTORING)
 		return ERROR_BUSY;
 	if (is_append && command.batch.records.size > 0 && is_at_quota(state, proposer->pending))
+		return ERROR_NO_CAPACITY;
+	if (lacks_room_for(state, command.ids))
 		return ERROR_NO_CAPACITY;
 	command.batch.written = stream_extents_date(&state->summary.extents, state->summary.retention,
 		msec_max(0, proposer->now + state->gate.clock_ahead));
@@ -286,7 +295,8 @@ uint64_t stream_state_memory(const struct state *state)
 		self->summary.extents.capacity * sizeof(struct stream_extent);
 
 	return sizeof *self + summary + self->publishers.count * sizeof(struct known_publisher) +
-		self->groups.count * sizeof(struct known_group) + slots * sizeof *self->groups.slot;
+		self->groups.count * sizeof(struct known_group) + slots * sizeof *self->groups.slot +
+		stream_ids_memory(&self->ids);
 }
 
 size_t stream_state_mark_count(const struct state *state)
@@ -297,6 +307,11 @@ size_t stream_state_mark_count(const struct state *state)
 struct form_span stream_state_forms(const struct state *state)
 {
 	return self_of(state)->forms;
+}
+
+const struct stream_ids *stream_state_ids(const struct state *state)
+{
+	return &self_of(state)->ids;
 }
 
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out)

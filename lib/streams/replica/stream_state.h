@@ -8,6 +8,8 @@
  *      2  [name, version, checkpoint]                                         consumer groups, by name
  *      3  [publisher, [form, first, end, start, done]]                        only after DECLARE, and not in backups
  *      4  [name, number] or [name, number, run]                               marks, by key; they precede type 3
+ *      5  a list of ids                                                       see stream_ids.h; last, and not in backups
+ *      6  the ages of the ids                                                 likewise
  */
 #ifndef REPLICATED_STREAM_STATE_H
 #define REPLICATED_STREAM_STATE_H
@@ -15,6 +17,7 @@
 #include "consensus/state/state.h"
 #include "streams/records/record_form.h"
 #include "streams/replica/stream_extents.h"
+#include "streams/replica/stream_ids.h"
 #include "streams/replica/stream_query.h"
 
 #define STREAM_KIND "stream" /* of the group, which is listed as "stream NAME" */
@@ -36,6 +39,7 @@ struct stream_gate {
 	enum stream_intake intake;
 	msec clock_ahead; /* the time for new records, minus `now` */
 	uint64_t quota; /* retained bytes from which no further batch is admitted; 0: none */
+	bool lacks_id_memory; /* no new id is admitted */
 	bool is_cut_off; /* it has no leader, or is far behind; a client should try another replica */
 };
 
@@ -46,6 +50,7 @@ size_t stream_state_mark_count(const struct state *state);
 struct form_span stream_state_forms(const struct state *state);
 /* The results are borrowed until the next command. */
 const struct stream_summary *stream_state_summary(const struct state *state);
+const struct stream_ids *stream_state_ids(const struct state *state);
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */
 
 /*

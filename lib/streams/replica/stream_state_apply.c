@@ -79,6 +79,78 @@ static enum stream_result_kind append(struct stream_state *state, const struct s
 	return kind;
 }
 
+/* Returns how many of the publisher's numbers an APPEND_ONCE covers, or 0 if its ids do not fit its batch. */
+static uint64_t span_of(const struct stream_command *command)
+{
+	uint64_t ids = command->ids.size / RECORD_ID_SIZE, span = command->batch.count + record_mask_count(command->omitted);
+
+	if (command->ids.size % RECORD_ID_SIZE != 0 || ids > STREAM_COMMAND_IDS_MAX || command->batch.count == 0)
+		return 0;
+	return span == ids || (ids == 1 && command->omitted.size == 0) ? span : 0;
+}
+
+static enum stream_result_kind add_with_ids(struct stream_state *state, const struct stream_command *command,
+	struct buffer *known, struct stream_result *result)
+{
+	switch (stream_ids_add(&state->ids, command->ids, command->omitted, known)) {
+	case STREAM_IDS_DIFFER:
+		result->known = buffer_bytes(known);
+		return STREAM_OTHER_IDS;
+	case STREAM_IDS_ARE_FULL:
+		return STREAM_OVER_LIMIT;
+	case STREAM_IDS_ARE_KNOWN:
+		return STREAM_APPLIED;
+	case STREAM_IDS_MATCH:
+		break;
+	}
+	return add_records(&state->summary, command->batch, command->batch.first, result);
+}
+
+/* result->known may point into *known. */
+static enum stream_result_kind append_once(struct stream_state *state, const struct stream_command *command,
+	struct buffer *known, struct stream_result *result)
+{
+	const struct known_publisher *publisher = id_table_get(&state->publishers, &command->id);
+	uint64_t span = span_of(command), first = command->batch.first;
+
+	result->number_before = result->number = publisher ? publisher->number : 0;
+	if (!is_valid_append(&state->summary, command) || span == 0 || first > STREAM_NUMBER_MAX - span)
+		return STREAM_INVALID;
+	if (!is_open(&state->summary))
+		return STREAM_REJECTED;
+	if (!publisher && command->offset < state->summary.evicted)
+		return STREAM_EVICTED;
+	uint64_t expected = u64_max(result->number, command->confirmed);
+
+	if (first < expected)
+		return first + span <= expected ? STREAM_APPLIED : STREAM_INVALID;
+	if (first > expected) { /* the mask saves a round trip for each batch behind a refused one */
+		stream_ids_find(&state->ids, command->ids, known);
+		result->known = buffer_bytes(known);
+		return STREAM_OUT_OF_ORDER;
+	}
+	enum stream_result_kind kind = add_with_ids(state, command, known, result);
+
+	if (kind == STREAM_APPLIED) {
+		result->number = first + span;
+		stream_state_put_publisher(state,
+			&(struct known_publisher){.id = command->id,
+				.number = result->number,
+				.end = state->summary.extents.next});
+	}
+	return kind;
+}
+
+static enum stream_result_kind age_ids(struct stream_ids *ids, const struct stream_command *command)
+{
+	if (command->offset > STREAM_NUMBER_MAX - (uint64_t)ids->clock || command->version > STREAM_NUMBER_MAX)
+		return STREAM_INVALID;
+	if (command->expected != (uint64_t)ids->clock || record_id_set_count(&ids->set) == 0)
+		return STREAM_REJECTED;
+	stream_ids_age(ids, (msec)command->offset, (msec)command->version);
+	return STREAM_APPLIED;
+}
+
 static enum stream_result_kind set_mark(struct stream_state *state, struct stream_mark mark)
 {
 	if (mark.name.size == 0)
@@ -126,8 +198,8 @@ static enum stream_result_kind append_staged(struct stream_state *state, const s
 {
 	struct stream_mark stored = stream_state_mark(state, command->mark.name);
 
-	if (!is_valid_append(&state->summary, command) || command->mark.number <= command->expected ||
-		command->mark.run == 0 || command->version > RECORD_FORM_DELIMITED)
+	if (!is_valid_append(&state->summary, command) || command->mark.number <= command->expected || command->mark.run == 0 ||
+		command->version > RECORD_FORM_DELIMITED)
 		return STREAM_INVALID;
 	if (stored.number != command->expected || stored.run != command->expected_run)
 		return STREAM_OUT_OF_ORDER;
@@ -229,8 +301,8 @@ static enum stream_result_kind restore_item(struct stream_state *state, struct b
 {
 	struct stream_summary *summary = &state->summary, *saved = stream_state_decode_summary(item);
 
-	if (item.size > 0 && item.data[0] == STREAM_ITEM_FORMS)
-		return STREAM_INVALID; /* as in 0.4, because this item is not gated */
+	if (item.size > 0 && (item.data[0] == STREAM_ITEM_FORMS || item.data[0] >= STREAM_ITEM_IDS))
+		return STREAM_INVALID; /* as in earlier versions, because these items are not gated */
 	if (!saved)
 		return stream_state_restore(state, item) == OK ? STREAM_APPLIED : STREAM_INVALID;
 	bool is_in_order = saved->extents.next == summary->extents.next;
@@ -294,7 +366,7 @@ static enum stream_result_kind continue_restore(struct stream_state *state, cons
 
 /* ---- all commands ---- */
 
-static enum stream_result_kind dispatch(struct stream_state *state, const struct stream_command *command,
+static enum stream_result_kind dispatch(struct stream_state *state, const struct stream_command *command, struct buffer *known,
 	struct stream_result *result)
 {
 	switch (command->kind) {
@@ -304,6 +376,10 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 		return append_numbered(state, command, result);
 	case STREAM_APPEND_STAGED:
 		return append_staged(state, command, result);
+	case STREAM_APPEND_ONCE:
+		return append_once(state, command, known, result);
+	case STREAM_AGE_IDS:
+		return age_ids(&state->ids, command);
 	case STREAM_SET_MARK:
 		return set_mark(state, command->mark);
 	case STREAM_DECLARE:
@@ -339,6 +415,7 @@ void stream_state_apply(void *self, const struct state_moment *moment, struct by
 	const struct stream_summary *summary = &state->summary;
 	struct stream_result outcome = {0};
 	struct stream_command command;
+	struct buffer known = {};
 
 	(void)changes;
 	if (stream_command_decode(encoded, &command) != OK)
@@ -346,7 +423,7 @@ void stream_state_apply(void *self, const struct state_moment *moment, struct by
 	else if (command.term != 0 && command.term != moment->term)
 		outcome.kind = STREAM_REJECTED;
 	else
-		outcome.kind = dispatch(state, &command, &outcome);
+		outcome.kind = dispatch(state, &command, &known, &outcome);
 	if (outcome.kind == STREAM_APPLIED && stream_command_may_delete(&command))
 		stream_extents_trim(&state->summary.extents, stream_state_find_floor(state));
 	if (outcome.added > 0 && !id_equal(&command.id, &state->declarer))
@@ -359,4 +436,5 @@ void stream_state_apply(void *self, const struct state_moment *moment, struct by
 		outcome.run_first = summary->run[summary->runs - 1].first;
 	}
 	stream_result_encode(&outcome, result);
+	buffer_fini(&known);
 }

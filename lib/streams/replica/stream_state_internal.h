@@ -13,7 +13,15 @@
 #include "core/base/table.h"
 #include "streams/replica/stream_state.h"
 
-enum stream_item_type { STREAM_ITEM_SUMMARY, STREAM_ITEM_PUBLISHER, STREAM_ITEM_GROUP, STREAM_ITEM_FORMS, STREAM_ITEM_MARK };
+enum stream_item_type {
+	STREAM_ITEM_SUMMARY,
+	STREAM_ITEM_PUBLISHER,
+	STREAM_ITEM_GROUP,
+	STREAM_ITEM_FORMS,
+	STREAM_ITEM_MARK,
+	STREAM_ITEM_IDS,
+	STREAM_ITEM_ID_AGES
+};
 
 struct known_publisher {
 	struct list use;
@@ -39,6 +47,7 @@ struct stream_state {
 	struct id digest; /* the XOR of the checksums of all publishers, groups and marks */
 	struct id declarer; /* the publisher of the last DECLARE */
 	struct form_span forms;
+	struct stream_ids ids;
 	struct stream_gate gate;
 	bool has_held_spool; /* not replicated; see stream_state_take_held_spool */
 };

@@ -7,6 +7,14 @@
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 
+#define ITEM_IDS 1024 /* in one item */
+
+struct frozen_stream {
+	struct queue items; /* struct blob * */
+	struct record_id_set ids; /* a view; its items follow */
+	struct blob *id_ages; /* the last item; NULL: none */
+};
+
 static struct buffer begin_item(enum stream_item_type type)
 {
 	struct buffer item = {0};
@@ -332,6 +340,28 @@ static enum error restore_forms(struct stream_state *state, struct bytes body)
 	return OK;
 }
 
+/* ---- ids ---- */
+
+/* Returns NULL if the stream never had an id. */
+static struct blob *encode_id_ages(const struct stream_ids *ids)
+{
+	if (ids->clock == 0 && record_id_set_count(&ids->set) == 0)
+		return NULL;
+	struct buffer item = begin_item(STREAM_ITEM_ID_AGES);
+
+	stream_ids_put_ages(ids, &item);
+	return blob_from_buffer(&item);
+}
+
+static struct blob *encode_ids(const struct record_id_set *ids, size_t first)
+{
+	struct buffer item = begin_item(STREAM_ITEM_IDS);
+
+	for (size_t n = first; n < u64_min(first + ITEM_IDS, record_id_set_count(ids)); n++)
+		record_id_append(&item, record_id_set_at(ids, n));
+	return blob_from_buffer(&item);
+}
+
 /* ---- the whole state ---- */
 
 static void add_item(struct queue *items, struct blob *item)
@@ -339,9 +369,10 @@ static void add_item(struct queue *items, struct blob *item)
 	*(struct blob **)queue_put(items, sizeof(struct blob *)) = item;
 }
 
-static struct queue *list_items(const struct stream_state *state, const struct stream_summary *summary)
+static struct frozen_stream *list_items(const struct stream_state *state, const struct stream_summary *summary)
 {
-	struct queue *items = memory_new(sizeof *items);
+	struct frozen_stream *frozen = memory_new(sizeof *frozen);
+	struct queue *items = &frozen->items;
 
 	add_item(items, encode_summary(summary));
 	LIST_EACH (use, &state->by_use)
@@ -350,7 +381,7 @@ static struct queue *list_items(const struct stream_state *state, const struct s
 		add_item(items, blob_keep(group->item));
 	TABLE_EACH (struct blob, mark, &state->marks)
 		add_item(items, blob_keep(mark));
-	return items;
+	return frozen;
 }
 
 void *stream_state_export(const struct stream_state *state)
@@ -364,32 +395,51 @@ void *stream_state_export(const struct stream_state *state)
 void *stream_state_freeze(const void *self)
 {
 	const struct stream_state *state = self;
-	struct queue *items = list_items(state, &state->summary);
+	struct frozen_stream *frozen = list_items(state, &state->summary);
 
 	if (state->forms.form != RECORD_FORM_UNKNOWN)
-		add_item(items, encode_forms(state));
-	return items;
+		add_item(&frozen->items, encode_forms(state));
+	frozen->ids = record_id_set_view(&state->ids.set);
+	frozen->id_ages = encode_id_ages(&state->ids);
+	return frozen;
+}
+
+/* Returns a reference, or NULL after the last item. */
+static struct blob *item_at(const struct frozen_stream *frozen, uint64_t n)
+{
+	uint64_t lists = (record_id_set_count(&frozen->ids) + ITEM_IDS - 1) / ITEM_IDS;
+	struct blob *const *item = frozen->items.item;
+
+	if (n < frozen->items.count)
+		return blob_keep(item[n]);
+	n -= frozen->items.count;
+	if (n < lists)
+		return encode_ids(&frozen->ids, n * ITEM_IDS);
+	return n == lists && frozen->id_ages ? blob_keep(frozen->id_ages) : NULL;
 }
 
 bool stream_state_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
 {
-	const struct queue *items = frozen;
-	struct blob *const *item = items->item;
 	size_t start = out->size;
 
-	while (*cursor < items->count && out->size - start < enough)
-		cbor_put_bytes(out, blob_bytes(item[(*cursor)++]));
+	for (struct blob *item; out->size - start < enough && (item = item_at(frozen, *cursor)) != NULL; ++*cursor) {
+		cbor_put_bytes(out, blob_bytes(item));
+		blob_drop(item);
+	}
 	return out->size > start;
 }
 
 void stream_state_thaw(void *frozen)
 {
+	struct frozen_stream *self = frozen;
 	struct blob *item;
 
-	while (queue_take(frozen, &item, sizeof(struct blob *)))
+	while (queue_take(&self->items, &item, sizeof(struct blob *)))
 		blob_drop(item);
-	queue_fini(frozen);
-	memory_free(frozen);
+	queue_fini(&self->items);
+	record_id_set_fini(&self->ids);
+	blob_drop(self->id_ages);
+	memory_free(self);
 }
 
 void stream_state_clear(void *self)
@@ -404,6 +454,7 @@ void stream_state_clear(void *self)
 	id_table_fini(&state->marks);
 	id_table_free_all(&state->publishers);
 	release_summary(&state->summary);
+	stream_ids_fini(&state->ids);
 	memset(state, 0, sizeof *state);
 	list_init(&state->by_use);
 	state->summary.retention = STREAM_KEEP_ALL;
@@ -422,6 +473,10 @@ enum error stream_state_restore(void *self, struct bytes item)
 		return restore_forms(state, body_of(item));
 	if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
 		return restore_mark(state, body_of(item));
+	if (item.size > 0 && item.data[0] == STREAM_ITEM_IDS)
+		return stream_ids_restore_list(&state->ids, body_of(item));
+	if (item.size > 0 && item.data[0] == STREAM_ITEM_ID_AGES)
+		return stream_ids_restore_ages(&state->ids, body_of(item));
 	struct stream_summary *summary = state->publishers.count == 0 ? stream_state_decode_summary(item) : NULL;
 
 	if (!summary)
@@ -445,5 +500,12 @@ struct id stream_state_hash(const void *self)
 		hash = id_derive(&hash, blob_bytes(forms));
 		blob_drop(forms);
 	}
+	struct blob *id_ages = encode_id_ages(&state->ids);
+
+	if (id_ages) {
+		hash = id_derive(&hash, blob_bytes(id_ages));
+		hash = id_derive(&hash, bytes_of(state->ids.digest.byte, RECORD_ID_SIZE));
+	}
+	blob_drop(id_ages);
 	return hash;
 }

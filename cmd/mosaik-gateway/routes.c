@@ -274,7 +274,9 @@ static void identify(struct http_exchange *exchange, struct bytes body, const st
 	char text[ID_TEXT_SIZE];
 
 	if (!id_is_zero(signature)) {
-		id_format(signature, text);
+		const struct id hash = id_hash(bytes_of(signature->byte, ID_SIZE)); /* a job shows its key to readers */
+
+		id_format(&hash, text);
 		api_request_identify(request, bytes_of_text(text), (struct bytes){});
 	} else if (key) {
 		api_request_identify(request, bytes_of_text(key), body);

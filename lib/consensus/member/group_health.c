@@ -701,11 +701,12 @@ void group_health_tick(struct group *group)
 {
 	struct health_watch *health = &group->health;
 	bool is_due = group->now >= health->sample_at;
-	struct verdicts verdicts = {.count = 0};
-	struct electorate all;
 
 	if (group->now < group_health_deadline(group))
 		return;
+	struct verdicts verdicts = {.count = 0};
+	struct electorate all;
+
 	for (size_t i = 0; health->life != group->life && i < HEALTH_SAMPLES; i++)
 		health->sample[i].last = 0; /* indexes of another log */
 	health->was_ready = health->was_ready && health->life == group->life;

@@ -77,7 +77,7 @@ static void store_promise(struct group *group, struct blob *promise)
 
 static bool take_genesis(struct group *group)
 {
-	struct genesis_output output;
+	__attribute__((uninitialized)) struct genesis_output output;
 	bool moved = false;
 
 	if (group->unborn && raft_durable(group->raft) > 0) {

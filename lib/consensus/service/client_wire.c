@@ -178,7 +178,7 @@ static uint64_t decode_unit(struct cbor *in)
 enum error client_wire_decode_request(struct bytes message, struct client_request *out)
 {
 	struct client_request read = {0};
-	struct cbor in;
+	__attribute__((uninitialized)) struct cbor in;
 
 	size_t fields = cbor_init_list(&in, message, FIELDS_MAX);
 	uint64_t kind = cbor_uint(&in);

@@ -213,6 +213,16 @@ bool cbor_bytes_next(struct bytes *rest, struct bytes *item)
 	return true;
 }
 
+uint64_t cbor_first_uint(struct bytes data)
+{
+	uint64_t count, first;
+	size_t head = data.size > 0 && (data.data[0] & ~INFO_MASK) == MAJOR_ARRAY ? read_head(data, &count) : 0;
+
+	if (head == 0 || count == 0 || count > data.size - head || (data.data[head] & ~INFO_MASK) != MAJOR_UINT)
+		return UINT64_MAX;
+	return read_head(bytes_of(data.data + head, data.size - head), &first) > 0 ? first : UINT64_MAX;
+}
+
 /* --- one item, through libcbor --- */
 
 struct cbor_item {

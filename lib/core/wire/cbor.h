@@ -36,6 +36,8 @@ size_t cbor_bytes_head(uint8_t out[CBOR_HEAD_MAX], size_t length);
 size_t cbor_bytes_head_read(struct bytes data, size_t *length);
 /* Removes the first byte string from *rest; *item points into it. Returns false at the end, and at malformed input. */
 bool cbor_bytes_next(struct bytes *rest, struct bytes *item);
+/* Returns the number that starts the array in `data`, or UINT64_MAX if there is none. Checks nothing after that number. */
+uint64_t cbor_first_uint(struct bytes data);
 
 enum cbor_kind {
 	CBOR_UINT, CBOR_NEGATIVE, CBOR_BYTES, CBOR_TEXT, CBOR_ARRAY, CBOR_MAP, CBOR_BOOL, CBOR_NULL, CBOR_NOTHING

@@ -310,14 +310,15 @@ uint64_t command_open(struct cbor *in, struct bytes command)
 
 static uint64_t needs(const void *self, struct bytes command)
 {
-	struct cbor in;
-	uint64_t op = command_open(&in, command);
-	struct store_settings edit;
+	uint64_t op = cbor_first_uint(command);
 
 	(void)self;
-	if (settings_is_edit(command))
+	if (settings_is_edit(command)) {
+		struct store_settings edit;
+
 		return settings_edit_decode(command, &edit) == OK ? store_settings_needs(&edit) : 0;
-	if (in.failed || op < JOB_STAMP)
+	}
+	if (op == UINT64_MAX || op < JOB_STAMP)
 		return 0;
 	if (revision_command(op) != NULL)
 		return revision_command_needs(command);
@@ -330,8 +331,7 @@ static uint64_t needs(const void *self, struct bytes command)
 
 static bool acquires_lease(struct bytes command)
 {
-	struct cbor in;
-	uint64_t op = command_open(&in, command);
+	uint64_t op = cbor_first_uint(command);
 
 	return op == HOLD_PUT || op == HOLD_JOIN || op == HOLD_TAKE || op == HOLD_CLAIM || op == JOB_EXCHANGE;
 }

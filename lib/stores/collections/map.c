@@ -124,10 +124,11 @@ void map_apply_expiring_increment(struct call *call)
  */
 void map_prepare_increment(const struct collection *self, uint64_t capabilities, struct bytes command, struct buffer *out)
 {
+	if (self->shape.type[PART_VALUE] != TYPE_JSON || cbor_first_uint(command) != MAP_INCREMENT)
+		return;
 	struct cbor in;
 
-	if (self->shape.type[PART_VALUE] != TYPE_JSON || command_open(&in, command) != MAP_INCREMENT)
-		return;
+	command_open(&in, command);
 	struct bytes key = cbor_bytes(&in), by = cbor_bytes(&in);
 
 	if (cbor_end(&in) != OK)

@@ -86,9 +86,8 @@ uint64_t revision_command_needs(struct bytes command)
 enum error revision_prepare(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out)
 {
 	struct buffer increment = {0};
-	struct cbor in;
 
-	if (((const struct collection *)self)->base_revision == 0 && command_open(&in, command) != REVISION_TRANSACTION) {
+	if (((const struct collection *)self)->base_revision == 0 && cbor_first_uint(command) != REVISION_TRANSACTION) {
 		map_prepare_increment(self, proposer->capabilities, command, out);
 		return OK;
 	}

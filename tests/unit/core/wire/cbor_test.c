@@ -500,6 +500,23 @@ static void every_callback_is_set_and_other_simple_values_are_refused(void **sta
 	assert_true(decoder_calls > calls_before);
 }
 
+static void the_first_number_agrees_with_the_decoder(void **state)
+{
+	(void)state;
+	for (unsigned start = 0; start <= UINT16_MAX; start++) {
+		const uint8_t data[32] = {(uint8_t)(start >> 8), (uint8_t)start, 24, 100};
+
+		for (size_t size = 0; size <= sizeof data; size = size < 5 ? size + 1 : size + 27) {
+			struct cbor in;
+
+			cbor_init_list(&in, bytes_of(data, size), SIZE_MAX);
+			uint64_t first = cbor_uint(&in);
+
+			assert_int_equal(cbor_first_uint(bytes_of(data, size)), in.failed ? UINT64_MAX : first);
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -516,6 +533,7 @@ int main(void)
 		cmocka_unit_test(items_are_counted),
 		cmocka_unit_test(heads_agree_with_libcbor),
 		cmocka_unit_test(heads_of_byte_strings_agree),
+		cmocka_unit_test(the_first_number_agrees_with_the_decoder),
 		cmocka_unit_test(large_heads_by_hand),
 		cmocka_unit_test(other_heads_are_not_byte_strings),
 	};

@@ -73,8 +73,9 @@ stage() { mosaik-consume $(source_options) -W "$WAIT" "$@"; }
 	grep -F host-b b.catalog
 	run -1 grep -F -e host-b -e "$(<b.address)\"" a.catalog
 	run -1 grep -F -e host-a -e tag-of-a -e "$(mosaik-key pub key)" b.catalog b.records
-	run -1 grep -rF -D skip -e "$(<b.net)" -e "$(<b.code)" environment stage.err a.data "$MOSAIK_RUNTIME_DIR"
-	run -1 grep -rF -D skip -e "$(<a.net)" stage.err b.data
+	# A daemon may rename a file during the search, so the status of grep says nothing.
+	[ -z "$(grep -rlsF -D skip -e "$(<b.net)" -e "$(<b.code)" environment stage.err a.data "$MOSAIK_RUNTIME_DIR")" ]
+	[ -z "$(grep -rlsF -D skip -e "$(<a.net)" stage.err b.data)" ]
 }
 
 # certify SITE: enforces certificates. The stage's files are in the directory `stage`, as `access join` writes them.

@@ -10,7 +10,7 @@ import {randomInt, randomUUID} from 'node:crypto';
 import http from 'node:http';
 import https from 'node:https';
 import {buffer} from 'node:stream/consumers';
-import {setTimeout as sleep} from 'node:timers/promises';
+import {setTimeout as delay} from 'node:timers/promises';
 
 /** @typedef {Record<string, any>} Members */
 /**
@@ -381,7 +381,9 @@ export class Client {
 	/** @param {unknown} error @param {number} failures */
 	async #pause(error, failures) {
 		this.#warn(`${/** @type {Error} */ (error).message}; retrying`);
-		await sleep((0.5 + Math.random() / 2) * Math.min(1000, 20 * 2 ** failures));
+		const most = Math.min(1000, 20 * 2 ** failures);
+
+		await delay(randomInt(most / 2, most));
 	}
 
 	/** @param {string} route @param {Members} members @param {number} [timeout] */

@@ -30,14 +30,14 @@ static enum client_role role_of(enum api_action action)
 }
 
 /* The renewal of a record names no group, so it counts for all groups of its token. */
-static void prolong_members(struct attendance *attendance, const struct id *stream, const char *token, msec now)
+static void prolong_members(struct attendees *attendance, const struct id *stream, const char *token, msec now)
 {
 	TABLE_EACH (struct attendee, row, &attendance->rows)
 		if (id_equal(&row->store, stream) && strcmp(row->token, token) == 0)
 			row->last_at = now;
 }
 
-void attendance_note(struct attendance *attendance, const struct task *task)
+void attendance_note(struct attendees *attendance, const struct task *task)
 {
 	enum client_role role = role_of(task->request.action);
 	struct id store = task->user.channel->client.group;
@@ -67,7 +67,7 @@ void attendance_note(struct attendance *attendance, const struct task *task)
 		row->last_at = task_now(task);
 }
 
-static void expire(struct attendance *attendance, msec now)
+static void expire(struct attendees *attendance, msec now)
 {
 	for (size_t i = attendance->rows.count; i-- > 0;) {
 		const struct id key = attendance->rows.slot[i].key;
@@ -83,7 +83,7 @@ static struct bytes printable(const char *text)
 	return bytes_of_text(card_is_name(bytes_of_text(text)) ? text : "");
 }
 
-static void post(struct attendance *attendance, struct catalog_client *catalog, msec now)
+static void post(struct attendees *attendance, struct catalog_client *catalog, msec now)
 {
 	struct report_client *client = memory_new((1 + attendance->rows.count) * sizeof *client);
 	char host[ENTRY_HOST_MAX + 1];
@@ -105,7 +105,7 @@ static void post(struct attendance *attendance, struct catalog_client *catalog, 
 	memory_free(client);
 }
 
-msec attendance_tick(struct attendance *attendance, struct catalog_client *catalog, struct list *tasks)
+msec attendance_tick(struct attendees *attendance, struct catalog_client *catalog, struct list *tasks)
 {
 	msec now = catalog_client_now(catalog);
 
@@ -121,7 +121,7 @@ msec attendance_tick(struct attendance *attendance, struct catalog_client *catal
 	return attendance->post_at;
 }
 
-void attendance_fini(struct attendance *attendance)
+void attendance_fini(struct attendees *attendance)
 {
 	id_table_free_all(&attendance->rows);
 }

@@ -14,16 +14,16 @@
 
 struct task;
 
-struct attendance { /* zero-initialised: empty */
+struct attendees { /* zero-initialised: empty */
 	char address[ENTRY_NAME_MAX + 1]; /* on which the gateway listens; set by the owner */
 	struct id_table rows;
 	struct id witness; /* of the last post */
 	msec post_at;
 };
 
-void attendance_fini(struct attendance *attendance);
-void attendance_note(struct attendance *attendance, const struct task *task); /* when its channel has connected */
+void attendance_fini(struct attendees *attendance);
+void attendance_note(struct attendees *attendance, const struct task *task); /* when its channel has connected */
 /* tasks: the open ones. Returns when the next call is due. */
-msec attendance_tick(struct attendance *attendance, struct catalog_client *catalog, struct list *tasks);
+msec attendance_tick(struct attendees *attendance, struct catalog_client *catalog, struct list *tasks);
 
 #endif

@@ -81,7 +81,7 @@ static void fit_file_limit(struct gateway_settings *settings)
 /* Returns the exit status. */
 static int open_server(struct gateway *gateway, struct http_server_options *options)
 {
-	struct attendance *attendance = &gateway->runner.attendance;
+	struct attendees *attendance = &gateway->runner.attendance;
 	char text[ADDRESS_TEXT_SIZE];
 
 	options->loop = runtime_loop(gateway->catalog.runtime);

@@ -21,7 +21,7 @@ struct task_runner {
 	const struct token_list *tokens; /* borrowed */
 	struct lock_peers *lock_peers;
 	struct monitor monitor;
-	struct attendance attendance;
+	struct attendees attendance;
 	msec timeout; /* of a request, apart from its `wait` */
 	bool is_stopping;
 	struct list tasks;

@@ -81,7 +81,7 @@ struct node {
 	struct holder_table holders;
 	struct own_replicas replicas;
 	struct sightings sightings;
-	struct presence presence;
+	struct presence_set presence;
 	uint64_t refusals_sent, refusals_received;
 	uint64_t stored_policy[ACCESS_CAS_MAX];   /* versions */
 	size_t bootstraps;               /* added by node_add_bootstrap */

@@ -18,7 +18,7 @@ static bool take_item(const struct presence_list *list, msec now, struct bytes *
 
 /* ---- the client ---- */
 
-static void post(struct presence *presence, msec now, struct outbox *out)
+static void post(struct presence_set *presence, msec now, struct outbox *out)
 {
 	struct post_batch batch = {.link = presence->link, .out = out};
 	struct report_item item;
@@ -45,7 +45,7 @@ static void connect(struct node *node, const struct id *witness, struct outbox *
 
 void node_show_clients(struct node *node, msec now, const struct id *witness, const struct report_client *client, size_t count)
 {
-	struct presence *presence = &node->presence;
+	struct presence_set *presence = &node->presence;
 	struct outbox *out = node_outbox(node, PROTOCOL_REPORT);
 
 	ASSERT(count > 0 && count <= PRESENCE_CLIENTS_MAX);
@@ -63,26 +63,26 @@ void node_show_clients(struct node *node, msec now, const struct id *witness, co
 		post(presence, now, out);
 }
 
-void presence_on_linked(struct presence *presence, msec now, link_id link, struct outbox *out)
+void presence_on_linked(struct presence_set *presence, msec now, link_id link, struct outbox *out)
 {
 	if (link == presence->link)
 		post(presence, now, out);
 }
 
-void presence_tick(struct presence *presence, msec now, struct outbox *out)
+void presence_tick(struct presence_set *presence, msec now, struct outbox *out)
 {
 	if (now >= presence_deadline(presence))
 		post(presence, now, out);
 }
 
-msec presence_deadline(const struct presence *presence)
+msec presence_deadline(const struct presence_set *presence)
 {
 	return presence->post_at != 0 ? presence->post_at : MSEC_NEVER;
 }
 
 /* ---- the witness ---- */
 
-static void forget(struct presence *presence, link_id link)
+static void forget(struct presence_set *presence, link_id link)
 {
 	struct presence_list *list = number_table_remove(&presence->posted, link);
 
@@ -93,7 +93,7 @@ static void forget(struct presence *presence, link_id link)
 	memory_free(list);
 }
 
-void presence_accept(struct presence *presence, msec now, const struct link *from, struct report_message post)
+void presence_accept(struct presence_set *presence, msec now, const struct link *from, struct report_message post)
 {
 	struct presence_list list = {.at = now};
 	struct report_item item;
@@ -118,7 +118,7 @@ void presence_accept(struct presence *presence, msec now, const struct link *fro
 	presence->posted_size += list.items.size;
 }
 
-bool presence_next(const struct presence *presence, msec now, struct presence_cursor *at)
+bool presence_next(const struct presence_set *presence, msec now, struct presence_cursor *at)
 {
 	const struct number_table *posted = &presence->posted;
 
@@ -131,7 +131,7 @@ bool presence_next(const struct presence *presence, msec now, struct presence_cu
 
 /* ---- both ---- */
 
-void presence_on_unlinked(struct presence *presence, link_id link)
+void presence_on_unlinked(struct presence_set *presence, link_id link)
 {
 	forget(presence, link);
 	if (link != presence->link)
@@ -140,7 +140,7 @@ void presence_on_unlinked(struct presence *presence, link_id link)
 	presence->post_at = 0;
 }
 
-void presence_fini(struct presence *presence)
+void presence_fini(struct presence_set *presence)
 {
 	while (presence->posted.count > 0)
 		forget(presence, presence->posted.slot[presence->posted.count - 1].key);

@@ -29,7 +29,7 @@ struct presence_list {
 };
 
 /* Zero-initialised: empty. */
-struct presence {
+struct presence_set {
 	struct presence_list own;
 	struct id witness;
 	link_id link; /* to the witness; 0: none */
@@ -38,14 +38,14 @@ struct presence {
 	size_t posted_size; /* bytes */
 };
 
-void presence_fini(struct presence *presence);
+void presence_fini(struct presence_set *presence);
 /* These ignore the links of others. */
-void presence_on_linked(struct presence *presence, msec now, link_id link, struct outbox *out);
-void presence_on_unlinked(struct presence *presence, link_id link);
+void presence_on_linked(struct presence_set *presence, msec now, link_id link, struct outbox *out);
+void presence_on_unlinked(struct presence_set *presence, link_id link);
 /* Keeps the CLIENT items of a POST, if it has any. */
-void presence_accept(struct presence *presence, msec now, const struct link *from, struct report_message post);
-void presence_tick(struct presence *presence, msec now, struct outbox *out);
-msec presence_deadline(const struct presence *presence);
+void presence_accept(struct presence_set *presence, msec now, const struct link *from, struct report_message post);
+void presence_tick(struct presence_set *presence, msec now, struct outbox *out);
+msec presence_deadline(const struct presence_set *presence);
 
 struct presence_cursor { /* zero-initialised: at the start */
 	struct report_item item;
@@ -54,6 +54,6 @@ struct presence_cursor { /* zero-initialised: at the start */
 };
 
 /* Moves to the next posted item, with its age at `now`. Returns false at the end. */
-bool presence_next(const struct presence *presence, msec now, struct presence_cursor *at);
+bool presence_next(const struct presence_set *presence, msec now, struct presence_cursor *at);
 
 #endif

@@ -480,7 +480,7 @@ static void a_witness_reports_a_client_until_it_moves(void **)
 
 static void a_witness_keeps_a_bounded_list(void **)
 {
-	struct presence presence = {0};
+	struct presence_set presence = {0};
 	struct buffer item = {0};
 	struct report_message post;
 	size_t count = 0;

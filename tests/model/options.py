@@ -43,6 +43,8 @@ EXCUSED = {
               "--file": "replaces the input with files; tests/cmd/logrotate.bats stops and kills such a producer"},
     CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does",
               "--persistent-json": "changes only the encoding of --persistent",
+              **dict.fromkeys(["--into", "--into-code-file", "--into-network-file"],
+                              "makes a stage between replicated streams; see tests/soak/stages"),
               "--job-timeout": "only turns a slow command into a failed one",
               "--keep-stderr": "only adds a text to a failure; see tests/cmd/unfinished.bats",
               "--backoff": "changes only the delay of a retry",

@@ -197,6 +197,23 @@ signed() { get "$2" "$3" --data-binary "@$4" -H "X-Hub-Signature-256: sha256=$(s
 	[ "$(records s | xargs)" = 'one two three' ]
 }
 
+@test "a redelivery of a signed body is stored once, whatever its headers are" {
+	daemon 'stream s --keep 1G' 'pqueue q'
+	tokens "$ONE hmac=X-Hub-Signature-256 add:stream/s" "$TWO hmac=X-Hub-Signature-256 add:pqueue/q"
+	gateway g --token-file tokens
+	printf one >one && printf two >two
+	delivery=0
+	for body in one one two; do
+		headers=(-H "Delivery: $((++delivery))" -H "Idempotency-Key: $delivery")
+		signed $ONE 200 'stream/s/append.raw?headers=Delivery' $body "${headers[@]}"
+		signed $TWO 200 pqueue/q/add.raw $body "${headers[@]}"
+	done
+	[ "$(records s | jq -r '.headers.Delivery + .body' | xargs)" = '1one 3two' ]
+	mosaik-pqueue ls q -j >listed
+	[ "$(jq -r .value listed | sort | xargs)" = 'one two' ]
+	run -1 grep "$(signature $TWO one)" listed
+}
+
 @test "unverified bodies take at most a quarter of the requests" {
 	tokens "$ONE hmac=X-Hub-Signature-256 add:stream/s" "$TWO metrics"
 	gateway g --token-file tokens --max-requests 4

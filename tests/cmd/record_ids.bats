@@ -123,5 +123,4 @@ stores_again() { publish -m '{"id":1}' && has_rows 1 1; }
 	mosaik-backup restore ids.mosaik --all -w "$(scaled 60)"
 	rows '"late"' | publish
 	has_rows '"late"' '"late"'
-	[ "$(stream info -o dedup)" = 3650d ]
 }

@@ -16,6 +16,14 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 	/usr/bin/python3 -B "$BATS_TEST_DIRNAME/gateway_openapi.py"
 }
 
+@test "Redocly accepts the OpenAPI document" {
+	local redocly=$BATS_TEST_DIRNAME/../../build/tools/node_modules/.bin/redocly
+	[ -x "$redocly" ] || skip "needs @redocly/cli"
+	gateway g
+	get 200 openapi.json -o api.json
+	REDOCLY_TELEMETRY=off REDOCLY_SUPPRESS_UPDATE_NOTICE=true "$redocly" lint --extends spec --format stylish api.json
+}
+
 @test "Accept selects one JSON value, and errors name the allowed methods and the right kind" {
 	daemon 'map docs' 'pqueue jobs'
 	gateway g

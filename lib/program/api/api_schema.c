@@ -21,7 +21,7 @@
 /* The members of responses by their type. All others are whole numbers. */
 #define DATA_MEMBERS "priority key value evicted host data result"
 #define TEXT_MEMBERS "op lease cursor error detail reason applied mark_str state last_run last_error"
-#define FLAG_MEMBERS "omitted last again is_on_hold"
+#define FLAG_MEMBERS "omitted last again"
 #define NULLABLE_MEMBERS "ttl_ms status failed_at ready_at last_error last_run finished_at"
 
 static const struct api_object {
@@ -41,7 +41,7 @@ static const struct api_object {
 	[API_GIVES_RECORD_CLAIM] = {"RecordClaim", "", CLAIMED_RECORD " data again", "ClaimedRecord"},
 	[API_GIVES_RECORD_LEASE] = {"RecordLease", "", "lease valid_ms", "RenewedLease"},
 	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark mark_str", NULL},
-	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", "is_on_hold", NULL},
+	[API_GIVES_INFO] = {"StoreInfo", "entries bytes", "", NULL},
 	[API_GIVES_STREAM_INFO] = {"StreamInfo", "first next run run_first", "", NULL},
 	[API_GIVES_MARK] = {"Mark", "mark mark_str", "", NULL},
 	[API_GIVES_GROUP_CHANGE] = {"GroupChange", "", "count lost running offset skipped", NULL},

@@ -1,39 +1,51 @@
-// One instance of a service for tests/soak/services: node services.mjs CLIENT GROUP TOKEN URL...
-// It appends what it does to the file GROUP.log, and uses nothing but the generated CLIENT.
-import {appendFileSync} from 'node:fs';
-import {setTimeout as pause} from 'node:timers/promises';
+// One instance of the service of tests/soak/services, like services.py: services.mjs GATEWAYS TOKEN GROUP.
+// Like an application, it runs beside a copy of the installed client.
+import {writeSync} from 'node:fs';
+import {setTimeout as delay} from 'node:timers/promises';
+import {Client} from './mosaik.mjs';
 
-const [client, group, token, ...urls] = process.argv.slice(2);
-const {Api} = await import(client);
-const gateways = urls.map(baseUrl => new Api({baseUrl, baseApiParams: {headers: {Authorization: `Bearer ${token}`}}}).v1);
+const [gateways, token, group] = process.argv.slice(2);
 
-function log(what, record) {
-	const {user, number} = JSON.parse(record.data);
-	appendFileSync(`${group}.log`, `${what} ${process.pid} ${record.seq} ${record.try} ${user} ${number}\n`);
+// ---- the application ----
+
+function log(what, facts) {
+	writeSync(1, `${JSON.stringify({what, pid: process.pid, group, ...facts})}\n`);
 }
 
-/** Repeats the request at random gateways until one decides it. Returns null for status 404 and 410. */
-async function call(operation, body) {
-	for (;;) {
-		try {
-			return (await gateways[Math.floor(Math.random() * gateways.length)][operation]('events', body)).data ?? {};
-		} catch (failure) {
-			if (failure.status === 404 || failure.status === 410)
-				return null;
-			if (failure.status < 503 && failure.status !== 200)
-				throw new Error(JSON.stringify(failure.error));
-			await pause(50);
-		}
+async function handleEvent(record) {
+	const event = JSON.parse(record.data);
+
+	log('event', event);
+	await delay(Math.random() * 20);
+	return {...event, group};
+}
+
+function handleJob(job) {
+	log('job', {key: job.key});
+	return job.value.toUpperCase();
+}
+
+async function lead(lease) {
+	for (let i = 0; i < 5; i++) {
+		await delay(50);
+		if (!lease.signal.aborted)
+			log('lead', {token: String(lease.token)});
 	}
 }
 
-for (;;) {
-	const claim = await call('streamClaim', {as: group, count: 10, wait: 2, ttl: 8});
-	const records = claim?.found ?? [];
+// ---- the glue ----
 
-	records.forEach(record => log('work', record));
-	await pause(Math.random() * 100);
-	if (records.length > 0)
-		await call('streamAck', {leases: records.map(record => record.lease)});
-	records.forEach(record => log('done', record));
+async function takeTurns() {
+	while (!client.stopped) {
+		await using lease = await client.lock('leader');
+		await lead(lease);
+	}
 }
+
+const client = new Client(gateways, token);
+process.on('SIGTERM', () => client.stop());
+takeTurns().catch(error => client.stopped || Promise.reject(error));
+client.work('jobs', handleJob);
+client.work('events', async record => client.publish('out', await handleEvent(record), group + record.seq), {group});
+for await (const conf of client.watch('conf'))
+	log('conf', {conf: Object.fromEntries(conf)});

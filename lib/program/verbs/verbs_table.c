@@ -115,7 +115,7 @@ static const struct verb map_verbs[] = {
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
 	{{"incr", "STORE KEY", "add 1 (or --by N) and print the sum", WRITES " by ttl columns",
 		"Add to a number atomically, and print the sum. A missing key counts as 0.\n"
-		"--ttl applies only to a new key."},
+		"Only a new key gets the --ttl."},
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_VALUE, .other = verb_encode_increment},
 	{{"txn", "STORE", "apply the steps on stdin atomically", WRITES " ttl revisions",
 		"Apply the steps on stdin atomically, one per line. Conditions come first:\n"

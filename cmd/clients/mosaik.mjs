@@ -398,13 +398,13 @@ export class Client {
 	 * @returns {AsyncGenerator<any, void>}
 	 */
 	async *#exchange(route, members, timeout) {
-		timeout ??= ANSWER_TIME + (typeof members.wait === 'string' ? WAIT_MAX : members.wait ?? 0);
+		const seconds = timeout ?? ANSWER_TIME + (typeof members.wait === 'string' ? WAIT_MAX : members.wait ?? 0);
 		const number = this.#current, {address, url, protocol, agent, socketPath} = this.#gateways[number];
 		const [kind, ...name] = route.split('/'), verb = name.pop(), body = JSON.stringify(encode(members));
 		const path = `${url.pathname.replace(/\/$/, '')}/v1/${kind}/${encodeURIComponent(name.join('/'))}/${verb}`;
 		const signal = verb === 'watch' || verb === 'acquire' ? AbortSignal.any([this.#stopping.signal]) : undefined;
 		const request = protocol.request(url, {method: 'POST', path, headers: this.#headers, agent, socketPath, signal,
-			timeout: timeout * 1000});
+			timeout: seconds * 1000});
 		let applied = 'no';
 
 		request.on('timeout', () => request.destroy(new Error('timed out')));

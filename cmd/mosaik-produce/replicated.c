@@ -156,8 +156,8 @@ static void drop_rest(struct publication *self)
 		blob_drop(records);
 	}
 	if (dropped > 0)
-		report("unfinished", NULL, "%" PRIu64 " records were read and not published; --data DIR would keep them",
-			dropped);
+		report("unfinished", NULL, "%" PRIu64 " records were read and not published; %s", dropped,
+			self->settings->id_by ? "publish the input again" : "--data DIR would keep them");
 }
 
 /* ---- the loop ---- */

@@ -382,6 +382,8 @@ static void run_faults(struct ids_world *world)
 /* Repeats an idempotent command until a host answers it, and empties the buffer. */
 static void operate(struct ids_world *world, struct buffer *command)
 {
+	struct stream_result result;
+
 	for (msec until = world->stream.now + SETTLE_WITHIN;
 		!world->operator_result && !world->stream.failure && world->stream.now < until;) {
 		struct stream_host *host = &world->stream.host[below(world, HOSTS)];
@@ -391,6 +393,8 @@ static void operate(struct ids_world *world, struct buffer *command)
 		run_for(world, 300);
 	}
 	require(world, world->operator_result != NULL, "the command of an operator gets no answer");
+	if (world->operator_result && stream_result_decode(blob_bytes(world->operator_result), &result) == OK)
+		require(world, result.kind != STREAM_INVALID, "the stream rejects a command of a restore");
 	blob_drop(world->operator_result);
 	world->operator_result = NULL;
 	buffer_fini(command);

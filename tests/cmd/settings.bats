@@ -182,6 +182,8 @@ is_restored() { shows "$1" "$2" "$2" "${edited:-$shown}"; }
 	}
 	refused '--replicas --on --quota --capacity' pqueue edit s
 	refused "--lan does not apply to 'edit'" map edit s --lan
+	refused "--keep-done does not apply to 'pqueue'" bootstrap --serve 'pqueue s --keep-done 1h'
+	refused "--replicas does not apply to 'map'" bootstrap --serve 'map s --replicas 3'
 	refused "unknown option '--capacity'" map edit s --capacity 5
 	refused 'at least 64K' map edit s --quota 100
 	refused 'a positive number or none' pqueue edit s --capacity 0

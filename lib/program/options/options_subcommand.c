@@ -71,7 +71,8 @@ bool options_is_scoped(const struct command *command, const char *option)
 	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
 		if (lists(command, row, option))
 			return true;
-	return false;
+	/* A setting that no subcommand lists applies to none. */
+	return command->kinds && setting_options_include(command->kinds, "@create", option);
 }
 
 bool options_is_taken(const struct command *command, const struct subcommand *verb, const char *option)

@@ -123,7 +123,8 @@ size_t record_mask_count(struct bytes mask)
 	size_t count = 0;
 
 	for (size_t i = 0; i < mask.size; i++)
-		count += (size_t)__builtin_popcount(mask.data[i]);
+		for (unsigned bits = mask.data[i]; bits != 0; bits &= bits - 1)
+			count++;
 	return count;
 }
 

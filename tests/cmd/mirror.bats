@@ -55,6 +55,20 @@ stage() { mosaik-consume $(source_options) -W "$WAIT" "$@"; }
 	[[ $exit_status == @(0|143) ]]
 }
 
+@test "a mirror stops, continues and filters inside a compressed batch" {
+	start_site a
+	start_site b
+	at b mosaik-key code >b.code
+	seq -f %0100.0f 30000 >records
+	at a mosaik-produce --replicated orders -w "$WAIT" <records
+	stage --into-code-file b.code -c 12345
+	stage --into-code-file b.code -c 17655
+	at b mosaik-consume --from begin --to end orders -w "$WAIT" | cmp - records
+	at a mosaik-stream create some --keep all -w "$WAIT"
+	at a mosaik-consume --as some --into some --prefix "$(printf %096d 0)" -c 9999 -W "$WAIT" orders
+	at a mosaik-consume --from begin --to end some -w "$WAIT" | cmp - <(head -9999 records)
+}
+
 @test "neither network, nor the command, learns of the other" {
 	start_site a
 	start_site b

@@ -33,6 +33,7 @@ void stage_batches_free(struct stage *stage, struct stage_batch *batch)
 	stage->batched -= batch->taken;
 	list_remove(&batch->place);
 	buffer_fini(&batch->records);
+	buffer_fini(&batch->forwarded);
 	buffer_fini(&batch->command);
 	stamp_drop(&batch->stamp);
 	memory_free(batch);

@@ -2,6 +2,7 @@
 #include "client/stage/stage_internal.h"
 
 static constexpr size_t COPY_BYTES = (size_t)512 * KIB;
+static constexpr size_t FORWARD_BYTES_LEAST = (size_t)32 * KIB; /* smaller chunks are merged, and compressed again */
 static constexpr msec MERGED_SPAN_MAX = 50; /* between the times of production in one batch */
 
 /* The record at the cursor. */
@@ -63,12 +64,22 @@ static bool copies_whole_chunk(const struct stage *stage, const struct stage_bat
 		record_form_boundary(input->current->forms, input->cursor) >= input->current->end;
 }
 
+/* Whether the chunk at the cursor is a batch of its own, which keeps its compressed form. */
+static bool forwards_chunk(const struct stage *stage, uint64_t most)
+{
+	const struct stage_chunk *chunk = stage->input.current;
+
+	return chunk->compressed.size > 0 && chunk->records.size >= FORWARD_BYTES_LEAST &&
+		stage->input.cursor == chunk->first && copies_whole_chunk(stage, &(struct stage_batch){}, most);
+}
+
 void stage_cut_copy(struct stage *stage, struct stage_batch *batch, uint64_t most)
 {
 	struct stage_input *input = &stage->input;
 
-	while (input->current && batch->taken < most) {
+	while (input->current && batch->taken < most && batch->forwarded.size == 0) {
 		struct next_record next = peek(stage);
+		bool is_forwarded = forwards_chunk(stage, most);
 
 		if (!next.matches) {
 			stage_input_advance(input, 1, next.encoded.size);
@@ -76,13 +87,15 @@ void stage_cut_copy(struct stage *stage, struct stage_batch *batch, uint64_t mos
 		}
 		if (batch->taken == 0)
 			begin_copy(batch, input);
-		else if (!continues(batch, input) || batch->size + next.encoded.size > COPY_BYTES)
+		else if (is_forwarded || !continues(batch, input) || batch->size + next.encoded.size > COPY_BYTES)
 			break;
 		bool is_whole = copies_whole_chunk(stage, batch, most);
 		struct bytes part = is_whole ? input->rest : next.encoded;
 
 		if (!is_whole && !stage->criteria && batch->taken > 0 && input->cursor == input->current->first)
 			break; /* the next batch can take this chunk in one step */
+		if (is_forwarded)
+			buffer_assign(&batch->forwarded, input->current->compressed);
 		buffer_append(&batch->records, part);
 		take(stage, batch, is_whole ? input->current->end - input->cursor : 1, part.size);
 	}

@@ -2,6 +2,7 @@
 #include "client/stage/stage_input.h"
 
 #include "core/base/memory.h"
+#include "streams/protocol/source_compressed.h"
 
 static struct stage_chunk *chunk_of(const struct stage_input *input, struct list *node)
 {
@@ -46,6 +47,7 @@ void stage_input_add(struct stage_input *input, msec now, const struct streams_f
 		.end = batch->sequence + batch->count,
 		.message = batch->message,
 		.records = batch->records,
+		.compressed = source_compressed_form(batch),
 		.stamp = stamp_keep(&batch->stamp),
 		.forms = batch->about.forms,
 		.metadata = metadata,

@@ -15,6 +15,7 @@ struct stage_chunk {
 	uint64_t first, end; /* offsets */
 	struct blob *message;
 	struct bytes records; /* inside the message */
+	struct bytes compressed; /* their form on the link, which the message also holds; empty: they arrived plain */
 	struct stamp stamp;
 	struct form_span forms;
 	void *metadata;

@@ -18,8 +18,12 @@ static struct id publisher_of(const struct stage *stage, enum record_form form, 
 	return id_derive(&key, bytes_of(input, sizeof input));
 }
 
-static bool compress(struct stage_appender *appender, struct stream_batch *batch)
+static bool compress(struct stage_appender *appender, struct bytes forwarded, struct stream_batch *batch)
 {
+	if (forwarded.size > 0) {
+		batch->records = forwarded;
+		return true;
+	}
 	bool is_tried = appender->incompressible < TRY_EVERY || appender->incompressible % TRY_EVERY == 0;
 	bool is_compressed = is_tried && stream_batch_compress(batch, &appender->compressed);
 
@@ -44,7 +48,8 @@ static void encode(struct stage *stage, struct stage_batch *batch)
 						      : stage->options.origin,
 			.records = buffer_bytes(&batch->records)}};
 
-	batch->is_compressed = batch->count > 0 && !batch->stays_plain && compress(&stage->appender, &command.batch);
+	batch->is_compressed = batch->count > 0 && !batch->stays_plain &&
+		compress(&stage->appender, buffer_bytes(&batch->forwarded), &command.batch);
 	stream_command_encode(&command, &batch->command);
 }
 

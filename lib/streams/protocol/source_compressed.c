@@ -3,7 +3,14 @@
  *
  * Flow control limits only the bytes on the link. So a COMPRESSED message, and every message after it, is deferred while the
  * owner holds a full window of plain records. Deferred messages have not been received: they are lost with their link.
+ *
+ * The blob of the plain records has the compressed form in its headroom. Any other blob of a batch either has no headroom, or
+ * has the head of a message before its records.
  */
+#include "streams/protocol/source_compressed.h"
+
+#include <string.h>
+
 #include "core/base/minmax.h"
 #include "streams/protocol/source.h"
 #include "streams/records/compression.h"
@@ -70,16 +77,24 @@ enum error source_receive_compressed(struct source *source, msec now, const stru
 	if (!compression_is_used(message->records) || !compression_has_valid_sizes(message->records, message->count))
 		return ERROR_MALFORMED;
 	size_t size = compression_plain_size(message->records);
-	struct blob *records = blob_new(0, size);
+	struct blob *records = blob_new(message->records.size, size);
 	struct stream_message plain = *message;
 	enum error error = ERROR_MALFORMED;
 
-	if (compression_decode(message->records, message->count, records->data)) {
-		records->end = size;
+	if (compression_decode(message->records, message->count, records->data + records->start)) {
+		memcpy(records->data, message->records.data, records->start);
+		records->end += size;
 		plain.kind = STREAM_BATCH;
 		plain.records = blob_bytes(records);
 		error = source_receive_records(source, now, &(struct arrival){records, &plain, .expansion = size}, out);
 	}
 	blob_drop(records);
 	return error;
+}
+
+struct bytes source_compressed_form(const struct streams_fact *batch)
+{
+	const struct blob *blob = batch->message;
+
+	return bytes_of(blob->data, batch->records.data == blob_bytes(blob).data ? blob->start : 0);
 }

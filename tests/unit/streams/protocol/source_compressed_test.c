@@ -1,6 +1,7 @@
 /* source_compressed_test.c - a consumer that receives compressed batches. */
 #include "alone.h"
 
+#include "streams/protocol/source_compressed.h"
 #include "streams/records/compression.h"
 
 #define COUNT 500 /* records of a batch */
@@ -100,10 +101,31 @@ static void a_bad_frame_ends_the_link_also_after_it_was_deferred(void **state)
 	alone_free(&a);
 }
 
+static void only_a_batch_that_arrived_compressed_has_that_form(void **)
+{
+	struct alone a = alone_new();
+
+	found(&a, false);
+	(void)send_batches(&a, run_at(&a, 0));
+	for (uint64_t n = 0; n < BATCHES; n++) {
+		struct streams_fact fact = next_fact(&a, CONSUMER_BATCH);
+		struct buffer expected = {};
+
+		assert_true(n % 4 == 3 || compression_encode(fact.records, COUNT, &expected));
+		assert_true(bytes_equal(source_compressed_form(&fact), buffer_bytes(&expected)));
+		buffer_fini(&expected);
+		consumer_consumed(a.streams, fact.link, blob_size(fact.message), &a.out);
+		blob_drop(fact.message);
+		streams_ops.tick(a.streams, a.now, &a.out);
+	}
+	alone_free(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_slow_owner_holds_one_window_and_the_link_gets_all_its_credit),
-		cmocka_unit_test(a_bad_frame_ends_the_link_also_after_it_was_deferred)};
+		cmocka_unit_test(a_bad_frame_ends_the_link_also_after_it_was_deferred),
+		cmocka_unit_test(only_a_batch_that_arrived_compressed_has_that_form)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -66,8 +66,16 @@ const isError = (error, word) => error instanceof MosaikError && error.error ===
 /** @param {Buffer} text */
 const parse = text => decode(JSON.parse(text.toString()));
 
-/** @param {unknown} value */
-const toText = value => (typeof value === 'string' || value instanceof Uint8Array ? value : JSON.stringify(value));
+/** @param {unknown} value @param {typeof refuseOpaque} [replacer] */
+const toText = (value, replacer) =>
+	(typeof value === 'string' || value instanceof Uint8Array ? value : JSON.stringify(value, replacer));
+
+/** JSON.stringify would write {} for an ArrayBuffer, a Map, a Promise and the like. @param {string} _ @param {any} value */
+function refuseOpaque(_, value) {
+	if (typeof value === 'object' && value?.[Symbol.toStringTag] && Object.keys(value).length === 0)
+		throw new TypeError(`${value[Symbol.toStringTag]} has no JSON form; pass plain data, or bytes as a Uint8Array`);
+	return value;
+}
 
 /** Bytes go into the member NAME_b64. @param {Members} members @returns {Members} */
 function encode(members) {
@@ -187,8 +195,8 @@ export class Client {
 	 * @param {string | number} [id]
 	 * @returns {Promise<Members>}
 	 */
-	publish(stream, data, id) {
-		return this.call(`stream/${stream}/append`, {data: toText(data), id: String(id ?? randomUUID())});
+	async publish(stream, data, id) {
+		return this.call(`stream/${stream}/append`, {data: toText(data, refuseOpaque), id: String(id ?? randomUUID())});
 	}
 
 	/**
@@ -212,7 +220,7 @@ export class Client {
 			} catch (error) {
 				if (isTransient(error))
 					await this.#pause(error, ++failures);
-				else if (!isError(error, 'not-found'))
+				else if (!isError(error, 'not-found') && !isError(error, 'lost'))
 					throw error;
 			}
 		}
@@ -253,7 +261,7 @@ export class Client {
 	}
 
 	/**
-	 * Acquires the lock, for `await using`. Throws if it is not free within `wait`, or after stop().
+	 * Acquires the lock, for `await using`. Throws after `wait`, or with the word `stopped` after stop().
 	 * @param {string} name
 	 * @param {{wait?: number, ttl?: number}} [options]
 	 * @returns {Promise<Lease & AsyncDisposable & {release(): Promise<void>}>}
@@ -270,7 +278,9 @@ export class Client {
 
 				return Object.assign(lease, {release, [Symbol.asyncDispose]: release});
 			} catch (error) {
-				if (!(isTransient(error) || isError(error, 'held')) || this.stopped || now() >= end)
+				if (this.stopped)
+					throw new MosaikError({status: 0, error: 'stopped', detail: 'the client was stopped'});
+				if (!(isTransient(error) || isError(error, 'held') || isError(error, 'lost')) || now() >= end)
 					throw error;
 				if (isTransient(error))
 					await this.#pause(error, ++failures);
@@ -295,6 +305,8 @@ export class Client {
 			const result = await handler(job) ?? undefined;
 			const hasResult = result !== undefined && store.startsWith('pqueue/');
 
+			// The handler may have stopped early, and after an election the store would accept an ack.
+			job.signal.throwIfAborted();
 			refusal = await this.#finish(`${store}/ack`, job, hasResult ? {result: toText(result)} : {});
 			if (refusal?.status === 400 || refusal?.status === 413) // the result is too large
 				throw refusal;
@@ -329,6 +341,7 @@ export class Client {
 
 	/**
 	 * Requests a lease, and renews it until it is lost or disposed of.
+	 * If it has expired on arrival, as after a freeze of this process, throws `lost`.
 	 * @param {string} store @param {string} verb @param {Members & {ttl: number}} members
 	 * @returns {Promise<Lease & Disposable>}
 	 */
@@ -375,6 +388,11 @@ export class Client {
 		};
 
 		extend(asked, lease);
+		if (signal().aborted) {
+			this.#warn(`${store}: the lease has expired before its use`);
+			await this.#finish(`${store}/release`, lease);
+			throw ended.signal.reason;
+		}
 		return Object.defineProperties(lease, {signal: {get: signal}, [Symbol.dispose]: {value: end}});
 	}
 
@@ -400,7 +418,7 @@ export class Client {
 	async *#exchange(route, members, timeout) {
 		const seconds = timeout ?? ANSWER_TIME + (typeof members.wait === 'string' ? WAIT_MAX : members.wait ?? 0);
 		const number = this.#current, {address, url, protocol, agent, socketPath} = this.#gateways[number];
-		const [kind, ...name] = route.split('/'), verb = name.pop(), body = JSON.stringify(encode(members));
+		const [kind, ...name] = route.split('/'), verb = name.pop(), body = JSON.stringify(encode(members), refuseOpaque);
 		const path = `${url.pathname.replace(/\/$/, '')}/v1/${kind}/${encodeURIComponent(name.join('/'))}/${verb}`;
 		const signal = verb === 'watch' || verb === 'acquire' ? AbortSignal.any([this.#stopping.signal]) : undefined;
 		const request = protocol.request(url, {method: 'POST', path, headers: this.#headers, agent, socketPath, signal,

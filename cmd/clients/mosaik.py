@@ -16,9 +16,10 @@ import selectors
 import socket
 import threading
 import time
+import types
 import urllib.parse
 import uuid
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from typing import Any
 
 __all__ = ["Client", "Entries", "Error", "Lease", "Reject"]
@@ -87,6 +88,10 @@ class Lease(Members):
 
 def _is_transient(error: Error) -> bool:
     return error.status in (0, 503, 504)
+
+
+def _lost(store: str) -> Error:
+    return Error({"status": 410, "error": "lost", "detail": f"the lease of {store} has ended"})
 
 
 def _pause(error: Error, failures: int) -> None:
@@ -229,10 +234,9 @@ class Client:
             raise TypeError("work() takes no count; run it in several threads")
         while not self.stopped:
             try:
-                sent = time.monotonic()
-                job = Lease(self._request(f"{store}/claim", claim), sent)
+                job = self._lease(store, "claim", claim)
             except Error as error:
-                if error.error != "not-found" and not _is_transient(error):
+                if error.error not in ("not-found", "lost") and not _is_transient(error):
                     raise
                 if _is_transient(error):
                     _pause(error, failures := failures + 1)
@@ -262,16 +266,17 @@ class Client:
 
     @contextlib.contextmanager
     def lock(self, name: str, /, *, wait: float = math.inf, ttl: float = 10) -> Iterator[Lease]:
-        """Holds the lock during a `with` block. Raises Error if it is not free within `wait` seconds, or after stop()."""
+        """Holds the lock during a `with` block. Raises Error after `wait` seconds, or with the word `stopped` after stop()."""
         end, failures = time.monotonic() + wait, 0
         while True:
             try:
-                sent = time.monotonic()
-                members = {"wait": round(max(0, min(_LOCK_WAIT, end - sent)), 3), "ttl": ttl}
-                lease = Lease(self._request(f"lock/{name}/acquire", members), sent)
+                members = {"wait": round(max(0, min(_LOCK_WAIT, end - time.monotonic())), 3), "ttl": ttl}
+                lease = self._lease(f"lock/{name}", "acquire", members)
                 break
             except Error as error:
-                if (error.error != "held" and not _is_transient(error)) or self.stopped or time.monotonic() >= end:
+                if self.stopped:
+                    raise Error({"status": 0, "error": "stopped", "detail": "the client was stopped"}) from None
+                if (error.error not in ("held", "lost") and not _is_transient(error)) or time.monotonic() >= end:
                     raise
                 if _is_transient(error):
                     _pause(error, failures := failures + 1)
@@ -287,20 +292,35 @@ class Client:
         for connection in self._waiting.copy():
             _interrupt(connection)
 
+    def _lease(self, store: str, verb: str, members: Members) -> Lease:
+        """Requests a lease. If it has expired on arrival, as after a freeze of this process, raises `lost`."""
+        sent = time.monotonic()
+        lease = Lease(self._request(f"{store}/{verb}", members), sent)
+        if lease.lost:
+            _log.warning("%s: the lease has expired before its use", store)
+            self._finish(f"{store}/release", lease)
+            raise _lost(store)
+        return lease
+
     def _run(self, store: str, job: Lease, handler: Callable[[Lease], object]) -> None:
+        is_deferred = False
         try:
             result = handler(job)
+            if is_deferred := isinstance(result, Awaitable | types.GeneratorType | types.AsyncGeneratorType):
+                raise TypeError(f"the handler must finish its work, but has returned {result!r}; use asyncio.run() in it")
+            if job.lost:  # the handler may have stopped early, and after an election the store would accept an ack
+                raise _lost(store)
             has_result = result is not None and store.startswith("pqueue/")
             refusal = self._finish(f"{store}/ack", job, **({"result": _to_text(result)} if has_result else {}))
             if refusal and refusal.status in (400, 413):  # the result is too large
                 raise refusal
-        except Exception as error:
+        except BaseException as error:
+            if is_deferred or not isinstance(error, Exception):
+                self._finish(f"{store}/release", job)
+                raise
             _log.exception("%s: the handler has failed", store)
             text = f"{type(error).__name__}: {error}".encode(errors="replace")[:256].decode(errors="ignore")
             refusal = self._finish(f"{store}/fail", job, error=text, reject=isinstance(error, Reject))
-        except BaseException:
-            self._finish(f"{store}/release", job)
-            raise
         if refusal and refusal.status == 410:  # a replaced job blocks its key until it is released
             self._finish(f"{store}/release", job)
 

@@ -23,6 +23,7 @@ serve_with_proxy() {
 }
 
 # example INTERPRETER FILE: runs the file of the manual, which must do its work, and exit cleanly after SIGTERM.
+# So must a second copy, which waits for the lock.
 example() {
 	sed -n "/^[#/]* $2\$/,/^\`\`\`\$/{/^\`\`\`/!p}" "$top/man/mosaik-clients.7.md" | sed "s,/usr/share/mosaik,$top/cmd/clients," >"$2"
 	serve
@@ -35,8 +36,14 @@ example() {
 	mosaik-map put conf motd hello
 	eventually grep -qx 'motd: hello' out
 	eventually grep -qx 'leading with token [0-9]*' out
+	local leader=$pid
+	background "$@" >standby.out 2>standby.err
+	eventually grep -qx 'motd: hello' standby.out
 	kill -TERM "$pid"
 	status_of "$pid"
+	run -1 grep Traceback standby.err
+	kill -TERM "$leader"
+	status_of "$leader"
 	mosaik-group lock leader --try -- true
 }
 

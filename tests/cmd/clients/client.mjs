@@ -111,5 +111,43 @@ test('a lock excludes others, and signals its loss', async () => {
 	assert.equal((await client.call('proxy/renew/await', {count: 2})).length, 2);
 
 	await plan('acquire', {status: 200, lines: [{...stale, valid_ms: 0}]});
-	assert.equal((await client.lock('a')).signal.aborted, true);
+	await assert.rejects(client.lock('a', {wait: 0}), {error: 'lost'});
+	await plan('acquire', {status: 200, lines: [{...stale, valid_ms: 0}]});
+	await using third = await client.lock('a', {ttl: LONG});
+
+	assert.ok(third.token > second.token);
+	const waiting = client.lock('a');
+
+	client.stop();
+	await assert.rejects(waiting, {error: 'stopped'});
+});
+
+test('a job is released if its lease has expired', async () => {
+	const runs = [];
+
+	await client.call('pqueue/jobs/push', {priority: 0, key: 'late', value: ''});
+	await plan('claim', {status: 200, lines: [{...await client.call('pqueue/jobs/claim', {ttl: LONG}), valid_ms: 0}]});
+	await client.work('jobs', job => {
+		runs.push([job.try, job.signal.aborted]);
+		client.stop();
+	}, {ttl: LONG});
+	assert.deepEqual(runs, [[1, false]]);
+});
+
+test('a handler that returns after a loss fails its attempt', async () => {
+	await client.call('pqueue/jobs/push', {priority: 0, key: 'cut', value: ''});
+	await plan('claim', {status: 200, lines: [await client.call('pqueue/jobs/claim', {ttl: LONG})]});
+	await plan('renew', {status: 410, lines: [{...BUSY, status: 410, error: 'lost'}]});
+	await client.work('jobs', async job => {
+		await once(job.signal, 'abort');
+		client.stop();
+	}, {ttl: 2 * LONG}); // renews at once
+	assert.notEqual((await client.call('pqueue/jobs/get', {key: 'cut'})).state, 'done');
+});
+
+test('a value without a JSON form is refused', async () => {
+	for (const value of [new ArrayBuffer(1), {tags: new Set([1])}, Promise.resolve(1)]) {
+		await assert.rejects(client.publish('orders', value), TypeError);
+		await assert.rejects(client.call('map/conf/put', {key: 'k', value}), TypeError);
+	}
 });

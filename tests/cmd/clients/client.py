@@ -105,8 +105,42 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(len(self.client.call("proxy/renew/await", count=2)), 2)
 
         self.plan("acquire", status=200, lines=[dict(second, valid_ms=0)])
-        with self.client.lock("a") as lease:
-            self.assertTrue(lease.lost)
+        with self.assertRaisesRegex(Error, "^lost"), self.client.lock("a", wait=0):
+            pass
+        self.plan("acquire", status=200, lines=[dict(second, valid_ms=0)])
+        with self.client.lock("a", ttl=LONG) as lease:
+            self.assertGreater(lease["token"], second["token"])
+        self.client.stop()
+        with self.assertRaisesRegex(Error, "^stopped"), self.client.lock("a"):
+            pass
+
+    def test_a_job_is_released_if_its_lease_has_expired_or_its_handler_is_asynchronous(self) -> None:
+        async def later(_: Lease) -> None:
+            pass
+
+        def run(job: Lease) -> None:
+            runs.append((job["try"], job.lost))
+            self.client.stop()
+
+        runs: list[tuple[int, bool]] = []
+        self.client.call("pqueue/jobs/push", priority=0, key="late", value="")
+        with self.assertRaises(TypeError):
+            self.client.work("jobs", later, ttl=LONG)
+        self.plan("claim", status=200, lines=[self.client.call("pqueue/jobs/claim", ttl=LONG, wait=600) | {"valid_ms": 0}])
+        self.client.work("jobs", run, ttl=LONG)
+        self.assertEqual(runs, [(1, False)])
+
+    def test_a_handler_that_returns_after_a_loss_fails_its_attempt(self) -> None:
+        def run(job: Lease) -> None:
+            job.wait()
+            self.client.stop()
+
+        self.client.call("pqueue/jobs/push", priority=0, key="cut", value="")
+        self.plan("claim", status=200, lines=[self.client.call("pqueue/jobs/claim", ttl=LONG, wait=600)])
+        self.plan("renew", status=410, lines=[BUSY | {"status": 410, "error": "lost"}])
+        self.client.work("jobs", run, ttl=2 * LONG)  # renews at once
+        self.assertNotEqual(self.client.call("pqueue/jobs/get", key="cut")["state"], "done")
+        self.client.call("pqueue/jobs/rm", key="cut")
 
 
 unittest.main()

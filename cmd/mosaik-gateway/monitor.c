@@ -89,14 +89,28 @@ void monitor_put(const struct monitor *monitor, struct monitor_gauges gauges, st
 	put_durations(monitor, out);
 }
 
-void monitor_log(const struct http_request *request, const struct http_outcome *outcome, const char *token, struct bytes keys)
+static void log_line(const struct http_request *request, const char *state, const struct http_outcome *outcome,
+	const char *token, struct bytes keys)
 {
 	char text[LINE_SIZE], client[ADDRESS_TEXT_SIZE] = "local";
 
 	snprintf(text, sizeof text, "%s %s", request->method, request->path);
 	if (outcome->client.port != 0)
 		address_format(&outcome->client, client);
-	notice("%s status=%u bytes=%" PRIu64 " ms=%" PRIu64 " from=%s%s%s%.*s%s", text, status_of(outcome), outcome->bytes,
-		outcome->elapsed, client, *token != '\0' ? " token=" : "", token, (int)keys.size,
+	notice("%s %s from=%s%s%s%.*s%s", text, state, client, *token != '\0' ? " token=" : "", token, (int)keys.size,
 		keys.size > 0 ? (const char *)keys.data : "", outcome->is_aborted ? " aborted" : "");
+}
+
+void monitor_log(const struct http_request *request, const struct http_outcome *outcome, const char *token, struct bytes keys)
+{
+	char state[80];
+
+	snprintf(state, sizeof state, "status=%u bytes=%" PRIu64 " ms=%" PRIu64, status_of(outcome), outcome->bytes,
+		outcome->elapsed);
+	log_line(request, state, outcome, token, keys);
+}
+
+void monitor_log_start(const struct http_request *request, struct address client, const char *token, struct bytes keys)
+{
+	log_line(request, "started", &(struct http_outcome){.client = client}, token, keys);
 }

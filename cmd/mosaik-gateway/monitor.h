@@ -27,5 +27,7 @@ void monitor_add_duration(struct monitor *monitor, msec duration);
 void monitor_put(const struct monitor *monitor, struct monitor_gauges gauges, struct buffer *out); /* for Prometheus */
 /* As a notice. token: its name; empty: none. keys: from api_keys_describe. */
 void monitor_log(const struct http_request *request, const struct http_outcome *outcome, const char *token, struct bytes keys);
+/* The same before a write is sent, because it may commit although the gateway dies before its response. */
+void monitor_log_start(const struct http_request *request, struct address client, const char *token, struct bytes keys);
 
 #endif

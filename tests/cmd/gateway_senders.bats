@@ -118,6 +118,22 @@ rotate() {
 	post 200 pqueue/q/ls '' '{"priority":7,*'
 }
 
+@test "a sender whose FIN arrives with half a body frees its place, and one with a whole body is answered" {
+	daemon 'stream s --keep 1G'
+	tcp_gateway 127.0.0.1:0
+	python3 - <<-'END'
+		import os, socket
+		head = f"POST /v1/stream/s/append.raw HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {os.environ['TOKEN']}\r\n"
+		for body, answer in ("ab", b""), ("abcd", b"HTTP/1.1 200"):
+		    # The timeout is below the 60 s after which the gateway closes any idle connection.
+		    with socket.create_connection(("127.0.0.1", int(os.environ["GATEWAY"].rpartition(":")[2])), 50) as sender:
+		        sender.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+		        sender.sendall(f"{head}Content-Length: 4\r\n\r\n{body}".encode())
+		        sender.shutdown(socket.SHUT_WR)
+		        assert sender.recv(12) == answer
+	END
+}
+
 @test "a full queue tells a plain sender to try again" {
 	daemon 'pqueue q --capacity 1'
 	gateway g

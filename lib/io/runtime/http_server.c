@@ -153,6 +153,19 @@ const char *http_request_header(const struct http_exchange *exchange, const char
 	return MHD_lookup_connection_value(exchange->connection->handle, MHD_HEADER_KIND, name);
 }
 
+struct address http_client(const struct http_exchange *exchange)
+{
+	struct address address = {};
+
+	if (!exchange->server->options.path) {
+		const void *client = MHD_get_connection_info(exchange->connection->handle, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+					     ->client_addr;
+
+		sockaddr_to_address(client, &address);
+	}
+	return address;
+}
+
 void http_keep_sent_body(struct http_exchange *exchange)
 {
 	exchange->keeps_sent_body = true;
@@ -321,6 +334,14 @@ static enum MHD_Result add_argument(void *self, enum MHD_ValueKind kind, const c
 	return MHD_YES;
 }
 
+/* Calls on_hangups once when the client has closed its sending side. operation: of epoll_ctl. */
+static bool watch_hangup(const struct http_server *server, struct http_connection *connection, int operation)
+{
+	struct epoll_event event = {.events = EPOLLRDHUP | EPOLLONESHOT, .data.ptr = connection};
+
+	return epoll_ctl(server->hangups, operation, connection->fd, &event) == 0;
+}
+
 static enum MHD_Result receive_head(struct http_exchange *exchange)
 {
 	struct http_server *server = exchange->server;
@@ -341,6 +362,8 @@ static enum MHD_Result receive_head(struct http_exchange *exchange)
 		exchange->is_accepted = true;
 		server->accepted++;
 		list_remove(&exchange->connection->place);
+		if (exchange->connection->has_hung_up)
+			(void)watch_hangup(server, exchange->connection, EPOLL_CTL_MOD); /* see repeat_hangup */
 		return MHD_YES;
 	}
 	/* A response at this stage closes the connection, which is only necessary to skip a body, or if its end is unknown. */
@@ -455,14 +478,9 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 
 static void report_outcome(const struct http_server *server, const struct http_exchange *exchange)
 {
-	struct http_outcome outcome = {.elapsed = uv_now(server->options.loop) - exchange->began_at};
+	struct http_outcome outcome = {.elapsed = uv_now(server->options.loop) - exchange->began_at,
+		.client = http_client(exchange)};
 
-	if (!server->options.path) {
-		const void *client = MHD_get_connection_info(exchange->connection->handle, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
-					     ->client_addr;
-
-		sockaddr_to_address(client, &outcome.client);
-	}
 	if (http_has_begun(exchange) && !exchange->is_unheard) {
 		outcome.is_aborted = exchange->has_failed;
 		outcome.status = exchange->status;
@@ -507,11 +525,10 @@ static size_t keep_escapes(void *self, struct MHD_Connection *handle, char *text
 static struct http_connection *add_connection(struct http_server *server, struct MHD_Connection *handle)
 {
 	struct http_connection *connection = memory_new(sizeof *connection);
-	struct epoll_event event = {.events = EPOLLRDHUP | EPOLLONESHOT, .data.ptr = connection};
 
 	connection->handle = handle;
 	connection->fd = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-	connection->has_hung_up = epoll_ctl(server->hangups, EPOLL_CTL_ADD, connection->fd, &event) != 0;
+	connection->has_hung_up = !watch_hangup(server, connection, EPOLL_CTL_ADD);
 	list_append(&server->idle, &connection->place);
 	if (++server->connections > server->options.connections_max) {
 		struct http_connection *oldest = LIST_OF(server->idle.next, struct http_connection, place);
@@ -558,6 +575,16 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 	schedule(poll->data);
 }
 
+/*
+ * libmicrohttpd polls edge-triggered and stops at a short read, so it misses a FIN that arrives together with data. shutdown
+ * creates another edge, and discards no input. This repeats until the library has read the whole body or the FIN.
+ */
+static void repeat_hangup(const struct http_server *server, struct http_connection *connection)
+{
+	(void)shutdown(connection->fd, SHUT_RD);
+	(void)watch_hangup(server, connection, EPOLL_CTL_MOD);
+}
+
 static void on_hangups(uv_poll_t *poll, int status, int events)
 {
 	const struct http_server *server = poll->data;
@@ -570,6 +597,8 @@ static void on_hangups(uv_poll_t *poll, int status, int events)
 		struct http_connection *connection = event[i].data.ptr;
 
 		connection->has_hung_up = true;
+		if (connection->exchange && connection->exchange->phase == HTTP_RECEIVING)
+			repeat_hangup(server, connection);
 		wake_owner(connection->exchange);
 	}
 }

@@ -68,6 +68,7 @@ size_t http_server_exchanges(const struct http_server *server); /* accepted ones
 void http_server_flush(struct http_server *server);
 
 const char *http_request_header(const struct http_exchange *exchange, const char *name); /* only in callbacks; NULL: absent */
+struct address http_client(const struct http_exchange *exchange); /* only in callbacks; as in http_outcome */
 void http_keep_sent_body(struct http_exchange *exchange);
 /* Until http_end, `wake` is called when the client has gone, and when all output was sent. It must not use the exchange. */
 void http_watch(struct http_exchange *exchange, void (*wake)(void *owner), void *owner);

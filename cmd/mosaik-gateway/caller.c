@@ -105,7 +105,7 @@ bool caller_enter(struct gateway *gateway, const struct http_request *request, s
 }
 
 bool caller_confirm(struct gateway *gateway, struct http_exchange *exchange, const struct http_request *request,
-	struct id *signature, struct api_error *error)
+	struct api_error *error)
 {
 	struct caller *caller = request->context;
 	const struct token_grant *signer;
@@ -119,7 +119,7 @@ bool caller_confirm(struct gateway *gateway, struct http_exchange *exchange, con
 	}
 	if (!api_request_read_path(request->path, &route, error))
 		return false;
-	signer = api_guard_find_signer(&gateway->tokens, &route, caller_headers(exchange), request->sent_body, signature);
+	signer = api_guard_find_signer(&gateway->tokens, &route, caller_headers(exchange), request->sent_body);
 	if (!signer)
 		return api_fail(error, 401, "token", "the signature does not match the body");
 	caller_leave(gateway, caller);

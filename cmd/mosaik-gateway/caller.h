@@ -28,9 +28,9 @@ bool caller_identify(struct gateway *gateway, struct http_exchange *exchange, co
 	const struct token_grant **grant, struct api_error *error);
 /* Then, unless the request is answered at once: counts it, if the limits of open requests allow that. */
 bool caller_enter(struct gateway *gateway, const struct http_request *request, struct api_error *error);
-/* At the body: checks the signature, or that the token still exists. *signature stays unchanged for a bearer token. */
+/* At the body: checks the signature, or that the token still exists. */
 bool caller_confirm(struct gateway *gateway, struct http_exchange *exchange, const struct http_request *request,
-	struct id *signature, struct api_error *error);
+	struct api_error *error);
 bool caller_may_wait(const struct gateway *gateway, const struct caller *caller, struct api_error *error);
 void caller_leave(struct gateway *gateway, struct caller *caller); /* also if it has not entered; frees its keys */
 

@@ -2,28 +2,38 @@
  * handler_verb.c - runs a verb of program/verbs/verbs.h. The next page of a list is read when the caller has room for it.
  *
  * A `get` of several entries begins on the shared channel. If one answer cannot hold them, it begins again with a snapshot.
+ *
+ * An add.raw that was skipped for its Idempotency-Key reads that job, because only the same body is a retry.
  */
 #include "program/formats/json_put.h"
 #include "program/api/api_operands.h"
+#include "program/verbs/job_text.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
+#include "stores/outcomes/outcome_wire.h"
 
 #define OUTPUT_MAX (8u << 20) /* bytes of a `get` of several keys, whose status is known only at the end */
 
 struct verb_task {
 	struct api_operands operands;
 	bool has_answer;
+	bool compares; /* the job that has the key of an add.raw */
 	uint64_t snapshot; /* the version of the first answer */
 };
 
-static void restart_with_snapshot(struct task *task)
+static void reset(struct task *task)
 {
 	struct verb_task *state = task->state;
 
 	api_operands_fini(&state->operands);
 	*state = (struct verb_task){.has_answer = false};
 	buffer_clear(&task->output);
+}
+
+static void restart_with_snapshot(struct task *task)
+{
+	reset(task);
 	task->error.status = 0;
 	task->reads_snapshot = true;
 	task_reconnect(task);
@@ -60,7 +70,10 @@ static void step(struct task *task)
 
 	if (call->pages.resumes && !task_next_page(task))
 		return;
-	if (!is_too_large && !verb_next(call, &task->command)) {
+	if (state->compares) {
+		outcome_get_job(&task->command, buffer_bytes(&call->part[PART_KEY]));
+		task_query(task, SNAPSHOT_NONE);
+	} else if (!is_too_large && !verb_next(call, &task->command)) {
 		if (call->problem[0] != '\0')
 			api_fail(&task->error, 400, "operand", "%s", call->problem);
 		task_finish(task);
@@ -128,6 +141,42 @@ static void replace_with_omitted(uint64_t revision, struct buffer *out)
 	json_put_close(out, "}\n");
 }
 
+static void finish_push(struct task *task, const struct result *result)
+{
+	struct verb_task *state = task->state;
+	const struct verb_call *call = &state->operands.call;
+
+	if (task->request.key.size > 0 && task->request.member[API_KEY].name) {
+		json_put_name(&task->output, NULL);
+		values_member("key", call->shape->type[PART_KEY], buffer_bytes(&call->part[PART_KEY]), &task->output);
+		state->compares = result->outcome == OUTCOME_NOTHING && !task->request.is_signed;
+	}
+	report_eviction(call, result, &task->output);
+	if (task->output.size > 0)
+		json_put_close(&task->output, "}\n");
+}
+
+static void compare_job(struct task *task, const struct result *result)
+{
+	const struct verb_call *call = &((struct verb_task *)task->state)->operands.call;
+	struct job_view job;
+
+	if (result->outcome == OUTCOME_NOTHING) { /* the job has ended meanwhile, so its key is free */
+		reset(task);
+		start(task);
+	} else if (!job_view_read(call->shape, result, &job)) {
+		buffer_clear(&task->output);
+		task_fail(task, ERROR_MALFORMED);
+	} else if (bytes_equal(job.part[PART_VALUE], buffer_bytes(&call->part[PART_VALUE]))) {
+		task_finish(task);
+	} else {
+		buffer_clear(&task->output);
+		api_fail(&task->error, 409, "exists",
+			"a job with this " API_KEY_HEADER " has another value, so the body was not stored; send a new key");
+		task_finish(task);
+	}
+}
+
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
 	struct verb_task *state = task->state;
@@ -137,6 +186,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 
 	if (result_decode(answer->bytes, &result) != OK) {
 		task_fail(task, ERROR_MALFORMED);
+		return;
+	}
+	if (state->compares) {
+		compare_job(task, &result);
 		return;
 	}
 	if (result.outcome == OUTCOME_LARGE && strcmp(call->verb->row.name, "take") == 0) {
@@ -171,13 +224,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		api_fail(&task->error, api_status_of_exit(status), verb_problem_word(call), "%s", call->problem);
 		task_finish(task);
 	} else if (verb_is_push(call->verb)) {
-		if (task->request.key.size > 0 && task->request.member[API_KEY].name) {
-			json_put_name(&task->output, NULL);
-			values_member("key", call->shape->type[PART_KEY], buffer_bytes(&call->part[PART_KEY]), &task->output);
-		}
-		report_eviction(call, &result, &task->output);
-		if (task->output.size > 0)
-			json_put_close(&task->output, "}\n");
+		finish_push(task, &result);
 	}
 }
 

@@ -267,14 +267,14 @@ static bool read_verb(const struct gateway *gateway, struct http_exchange *excha
 		(!api_request_waits(out) || caller_may_wait(gateway, caller, error));
 }
 
-/* signature: of a webhook, or zero. It covers the body, and a replay cannot change it, so it replaces the header. */
-static void identify(struct http_exchange *exchange, struct bytes body, const struct id *signature, struct api_request *request)
+/* A signature covers only the body, so a replay could change the header. The secret may change between two deliveries. */
+static void identify(struct http_exchange *exchange, struct bytes body, struct api_request *request)
 {
 	const char *key = http_request_header(exchange, API_KEY_HEADER);
 	char text[ID_TEXT_SIZE];
 
-	if (!id_is_zero(signature)) {
-		const struct id hash = id_hash(bytes_of(signature->byte, ID_SIZE)); /* a job shows its key to readers */
+	if (request->is_signed) {
+		const struct id hash = id_hash(body);
 
 		id_format(&hash, text);
 		api_request_identify(request, bytes_of_text(text), (struct bytes){});
@@ -287,16 +287,20 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 {
 	struct gateway *gateway = self;
 	bool wants_json = api_framing_wants_json(request->path, http_request_header(exchange, "Accept"));
-	struct id signature = {{0}};
+	const struct caller *caller = request->context;
+	const bool is_signed = caller->state == CALLER_UNVERIFIED;
 	struct api_request parsed;
 	struct api_error error;
 
-	if (!check_limits(gateway, request, &error) || !caller_confirm(gateway, exchange, request, &signature, &error)) {
+	if (!check_limits(gateway, request, &error) || !caller_confirm(gateway, exchange, request, &error)) {
 		refuse(exchange, request, &error);
 	} else if (is_get(request) && !read_request(exchange, request)) {
 		inspections_add(gateway->inspections, request->path, wants_json, exchange);
 	} else if (read_verb(gateway, exchange, request, &parsed, &error)) {
-		identify(exchange, request->body, &signature, &parsed);
+		parsed.is_signed = is_signed;
+		identify(exchange, request->body, &parsed);
+		if (parsed.writes && gateway->settings.logs_requests)
+			monitor_log_start(request, http_client(exchange), caller->label, buffer_bytes(&caller->keys));
 		if (wants_json)
 			api_request_select_json(&parsed);
 		task_runner_add(&gateway->runner, exchange, &parsed,

@@ -49,6 +49,8 @@ signed() { get "$2" "$3" --data-binary "@$4" -H "X-Hub-Signature-256: sha256=$(s
 	eventually grep -q 'txn status=200 .* token=deploy key="d" key_b64="/w=="$' g.err
 	eventually grep -q 'get status=404 .* token=line:2 key="d" key="e"$' g.err
 	eventually grep -q 'get status=401 .* from=127.0.0.1:[0-9]*$' g.err
+	grep -q 'put started from=127.0.0.1:[0-9]* token=deploy key="a\\nb"$' g.err
+	run -1 grep 'get started' g.err
 	run -1 grep 'hidden\|abcdefgh' g.err
 }
 
@@ -197,9 +199,10 @@ signed() { get "$2" "$3" --data-binary "@$4" -H "X-Hub-Signature-256: sha256=$(s
 	[ "$(records s | xargs)" = 'one two three' ]
 }
 
-@test "a redelivery of a signed body is stored once, whatever its headers are" {
+@test "a redelivery of a signed body is stored once, whatever its headers and its secret are" {
 	daemon 'stream s --keep 1G' 'pqueue q'
-	tokens "$ONE hmac=X-Hub-Signature-256 add:stream/s" "$TWO hmac=X-Hub-Signature-256 add:pqueue/q"
+	tokens {"$ONE","${ONE}new"}" hmac=X-Hub-Signature-256 add:stream/s" \
+		{"$TWO","${TWO}new"}" hmac=X-Hub-Signature-256 add:pqueue/q"
 	gateway g --token-file tokens
 	printf one >one && printf two >two
 	delivery=0
@@ -207,6 +210,8 @@ signed() { get "$2" "$3" --data-binary "@$4" -H "X-Hub-Signature-256: sha256=$(s
 		headers=(-H "Delivery: $((++delivery))" -H "Idempotency-Key: $delivery")
 		signed $ONE 200 'stream/s/append.raw?headers=Delivery' $body "${headers[@]}"
 		signed $TWO 200 pqueue/q/add.raw $body "${headers[@]}"
+		signed ${ONE}new 200 stream/s/append.raw $body
+		signed ${TWO}new 200 'pqueue/q/add.raw?headers=Delivery' $body "${headers[@]}"
 	done
 	[ "$(records s | jq -r '.headers.Delivery + .body' | xargs)" = '1one 3two' ]
 	mosaik-pqueue ls q -j >listed

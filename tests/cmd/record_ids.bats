@@ -85,7 +85,8 @@ stores_again() { publish -m '{"id":1}' && has_rows 1 1; }
 		keyed 200 stream/orders/append.lines k $'four\nfive'
 	done
 	[ "$reply" = '{"added":0,"next":11,"skipped":2}' ]
-	[ "$(read_all | tail -n +4 | xargs)" = 'a b one two one three four five' ]
+	post 200 stream/orders/append '{"records":["c","d"],"id":1}' '{"offset":11,"added":2,"next":13,"skipped":0}'
+	[ "$(read_all | tail -n +4 | xargs)" = 'a b one two one three four five c d' ]
 }
 
 @test "each part of a large body is stored once" {
@@ -99,15 +100,25 @@ stores_again() { publish -m '{"id":1}' && has_rows 1 1; }
 	[ "$reply" = '{"added":0,"next":2500,"skipped":2500}' ]
 }
 
-@test "the key of add.raw names the job" {
+refuses_another_body() {
+	keyed 200 pqueue/jobs/add.raw k one
+	[ "$reply" = '{"added":false,"key":"k"}' ]
+	keyed 409 pqueue/jobs/add.raw k two
+	[ "$(jq -r '.error + " " + .applied' <<<"$reply")" = 'exists no' ]
+}
+
+@test "the key of add.raw names the job, and one body" {
 	background mosaik-pqueue serve jobs --lan --expect 1 --data q 2>q.err
 	mosaik-pqueue len jobs -w "$(scaled 60)"
 	gateway g
 	keyed 200 pqueue/jobs/add.raw k one
 	[ "$reply" = '{"added":true,"key":"k"}' ]
-	keyed 200 pqueue/jobs/add.raw k two
-	[ "$reply" = '{"added":false,"key":"k"}' ]
+	refuses_another_body
 	[ "$(mosaik-pqueue ls jobs -o key,value)" = $'k\tone' ]
+	mosaik-pqueue edit jobs --keep-done 1h -w "$(scaled 60)"
+	post 200 pqueue/jobs/claim '{"ttl":"1h"}'
+	post 200 pqueue/jobs/ack "$(lease_of "$reply")"
+	refuses_another_body
 }
 
 @test "the stored sample has its ids, and its backup does not" {

@@ -10,11 +10,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check_secret(const struct token_list *list, const struct token_grant *grant, struct bytes input)
 {
-	struct id signature;
-
 	ASSERT(grant->permissions.size == 0 && !text_has(buffer_bytes(&grant->additions), '*'));
 	ASSERT(grant->secret.size >= TOKEN_SIZE_MIN && !token_list_find(list, buffer_bytes(&grant->secret)));
-	ASSERT(!token_has_signed(grant, input, buffer_bytes(&grant->secret), &signature));
+	ASSERT(!token_has_signed(grant, input, buffer_bytes(&grant->secret)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -253,7 +253,7 @@ bool token_grants_report(const struct token_grant *grant, const char *report)
 	return false;
 }
 
-bool token_has_signed(const struct token_grant *grant, struct bytes body, struct bytes field, struct id *out)
+bool token_has_signed(const struct token_grant *grant, struct bytes body, struct bytes field)
 {
 	struct id given;
 
@@ -263,8 +263,5 @@ bool token_has_signed(const struct token_grant *grant, struct bytes body, struct
 		return false;
 	const struct id code = hmac_sha256(buffer_bytes(&grant->secret), body);
 
-	if (!id_equal_secret(&code, &given))
-		return false;
-	*out = code;
-	return true;
+	return id_equal_secret(&code, &given);
 }

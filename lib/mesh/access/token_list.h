@@ -56,8 +56,8 @@ bool token_grants_add(const struct token_grant *grant, const struct access_targe
 bool token_grants_report(const struct token_grant *grant, const char *report); /* TOKEN_METRICS or TOKEN_STATUS */
 /*
  * Returns whether `field` is the body's HMAC-SHA256 under grant.secret, in hexadecimal digits after an optional "sha256=".
- * It compares in constant time. On success, *out is that code.
+ * It compares in constant time.
  */
-bool token_has_signed(const struct token_grant *grant, struct bytes body, struct bytes field, struct id *out);
+bool token_has_signed(const struct token_grant *grant, struct bytes body, struct bytes field);
 
 #endif

@@ -121,12 +121,12 @@ bool api_guard_awaits_signature(const struct token_list *tokens, const struct ap
 
 /* A store has two secrets while one replaces the other. */
 const struct token_grant *api_guard_find_signer(const struct token_list *tokens, const struct api_request *request,
-	struct api_headers headers, struct bytes body, struct id *signature)
+	struct api_headers headers, struct bytes body)
 {
 	for (size_t i = 0; i < tokens->count; i++) {
 		const char *field = signature_field(&tokens->grant[i], request, headers);
 
-		if (field && token_has_signed(&tokens->grant[i], body, bytes_of_text(field), signature))
+		if (field && token_has_signed(&tokens->grant[i], body, bytes_of_text(field)))
 			return &tokens->grant[i];
 	}
 	return NULL;

@@ -32,8 +32,8 @@ bool api_guard_permits(const struct token_grant *grant, const struct api_request
 
 /* Whether the route is plain, its store has a secret, and the header of that secret is present. It needs no body. */
 bool api_guard_awaits_signature(const struct token_list *tokens, const struct api_request *request, struct api_headers headers);
-/* body: as it was sent. Returns the secret that has signed it, borrowed, and sets *signature. NULL: there is none. */
+/* body: as it was sent. Returns the secret that has signed it, borrowed. NULL: there is none. */
 const struct token_grant *api_guard_find_signer(const struct token_list *tokens, const struct api_request *request,
-	struct api_headers headers, struct bytes body, struct id *signature);
+	struct api_headers headers, struct bytes body);
 
 #endif

@@ -283,6 +283,14 @@ static bool read_ids(struct bytes field, struct bytes records, struct buffer *ou
 			RECORD_ID_COST, STREAM_RECORD_MAX);
 }
 
+/* The id of several records never equals that of one record, which would swallow them all. */
+static struct record_id id_of_request(const struct api_request *request, struct bytes text)
+{
+	const struct record_id id = record_id_of(text);
+
+	return request->member[API_RECORDS].number > 1 ? record_id_derive(id, bytes_of_text("records")) : id;
+}
+
 bool api_operands_ids(const struct api_request *request, struct bytes records, struct buffer *out, struct api_error *error)
 {
 	const bool is_field = request->member[API_ID_BY].name != NULL;
@@ -296,7 +304,7 @@ bool api_operands_ids(const struct api_request *request, struct bytes records, s
 	if (is_valid && is_field)
 		is_valid = read_ids(buffer_bytes(&text), records, out, error);
 	else if (is_valid)
-		record_id_append(out, record_id_of(buffer_bytes(&text)));
+		record_id_append(out, id_of_request(request, buffer_bytes(&text)));
 	buffer_fini(&text);
 	return is_valid;
 }

@@ -31,6 +31,7 @@ struct api_request {
 	struct buffer object; /* the body */
 	struct buffer priority; /* from the query */
 	struct buffer key; /* see api_request_identify; empty: none */
+	bool is_signed; /* by a webhook's secret; the key is then the hash of the body */
 	struct record_id id; /* of an append with a key: it covers the key and the body */
 	struct api_value member[API_MEMBERS];
 	struct api_selection selection; /* of a stream */

@@ -74,18 +74,14 @@ static void the_signature_of_github_is_accepted(void **state)
 		"sha1=" DIGITS "7", DIGITS "x"};
 	const struct bytes body = bytes_of_text("Hello, World!");
 	struct token_grant grant = {.header = "X-Hub-Signature-256"};
-	char text[ID_TEXT_SIZE];
-	struct id signature;
 
 	(void)state;
 	buffer_append(&grant.secret, bytes_of_text("It's a Secret to Everybody"));
-	assert_true(token_has_signed(&grant, body, bytes_of_text("sha256=" DIGITS "7"), &signature));
-	id_format(&signature, text);
-	assert_string_equal(text, DIGITS "7");
-	assert_true(token_has_signed(&grant, body, bytes_of_text(DIGITS "7 "), &signature));
-	assert_false(token_has_signed(&grant, bytes_of_text("Hello, World?"), bytes_of_text(DIGITS "7"), &signature));
+	assert_true(token_has_signed(&grant, body, bytes_of_text("sha256=" DIGITS "7")));
+	assert_true(token_has_signed(&grant, body, bytes_of_text(DIGITS "7 ")));
+	assert_false(token_has_signed(&grant, bytes_of_text("Hello, World?"), bytes_of_text(DIGITS "7")));
 	for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
-		assert_false(token_has_signed(&grant, body, bytes_of_text(wrong[i]), &signature));
+		assert_false(token_has_signed(&grant, body, bytes_of_text(wrong[i])));
 	buffer_fini(&grant.secret);
 }
 

@@ -9,6 +9,9 @@
 #include "core/base/minmax.h"
 #include "program/options/notice.h"
 
+/* Bytes that one command may print. JSON needs up to six for a byte of a record. */
+static constexpr size_t OUTPUT_MAX = (size_t)8 * STREAM_BATCH_MAX;
+
 void into_commands_open(struct into_program *program, char *const *argv)
 {
 	notice_never_block(); /* the commands can fill our stderr */
@@ -79,7 +82,10 @@ static int start(void *self, size_t number, struct bytes input)
 	struct into_slot *slot = &program->slot[number];
 	int output = -1;
 	int status = command_slot_start(&slot->command,
-		&(struct slot_job){.work = {.data = input}, .stop_at = MSEC_NEVER, .output = &output});
+		&(struct slot_job){.work = {.data = input},
+			.stop_at = MSEC_NEVER,
+			.output = &output,
+			.output_max = OUTPUT_MAX});
 
 	slot->output = status == 0 ? output : -1;
 	runtime_again(program->command.runtime);
@@ -142,7 +148,9 @@ static bool poll_run(void *self, size_t number, struct buffer *records, struct s
 
 	if (!command_slot_turn(&slot->command, MSEC_NEVER, &end) || !command_slot_sweep(&slot->command, false))
 		return false;
-	if (end.status != 0 || !records) {
+	if (records && lseek(slot->output, 0, SEEK_END) > (off_t)OUTPUT_MAX) {
+		*out = (struct stage_run_end){.result = STAGE_RUN_OVERFLOWED};
+	} else if (end.status != 0 || !records) {
 		*out = (struct stage_run_end){end.was_not_started ? STAGE_RUN_NOT_STARTED : STAGE_RUN_FAILED,
 			.failure = command_slot_failure(&slot->command, end.status)};
 	} else {

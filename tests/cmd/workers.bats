@@ -143,7 +143,7 @@ open_gate() { flock -u 8; }
 	run -65 mosaik-consume "$name" -c 1 --job-timeout 50ms -- tail -f /dev/null
 	[[ $output == *"exceeded --job-timeout"*"not acknowledged"* ]]
 	close_gate
-	background mosaik-consume --reply -c 1 --job-timeout 1h upper -- sh -c 'flock gate touch spared & tr a-z A-Z'
+	background mosaik-consume --reply -c 1 --job-timeout 1h upper -- sh -c 'flock gate touch spared >/dev/null & tr a-z A-Z'
 	[ "$(mosaik-produce --replies -W "$(scaled 60)" -m hello upper)" = HELLO ]
 	status_of "$pid"
 	open_gate

@@ -60,6 +60,11 @@ void child_signal(struct child *child, int signal_number)
 		(void)kill(-child->pid, signal_number);
 }
 
+void child_signal_group(struct child *child, int signal_number)
+{
+	(void)kill(-child->pid, signal_number);
+}
+
 static void forget(const struct child *child)
 {
 	struct child **at = &running;

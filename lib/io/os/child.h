@@ -44,6 +44,7 @@ bool child_has_ended(const struct child *child, int *status);   /* *status: 0 to
 enum child_reading { CHILD_READ_ALL, CHILD_READ_PART, CHILD_READ_NOTHING };
 enum child_reading child_reading_of(const struct child *child);
 void child_signal(struct child *child, int signal_number);      /* to its whole group; does nothing once it has ended */
+void child_signal_group(struct child *child, int signal_number); /* also after its end, for the processes that it has left */
 /*
  * Sends SIGTERM to the command's group, then SIGKILL if the command is still there after `within` msec. Blocks until
  * it has ended.

@@ -2,16 +2,20 @@
 #include "program/lease/command_slot.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "program/lease/command_output.h"
 #include "program/lease/record_argument.h"
 #include "program/options/exit.h"
 #include "program/stdio/command.h"
 #include "core/base/memory.h"
 #include "program/options/options.h"
 
+static constexpr size_t RESULT_KEPT = (size_t)1 << 20; /* bytes; more than any result may have */
 static const char result_refusal[] = "its result exceeds 64 KiB, or 1 MiB together with the job";
 
 void command_slot_init(struct command_slot *slot, const struct slot_command *command)
@@ -28,11 +32,20 @@ void command_slot_init(struct command_slot *slot, const struct slot_command *com
 		command->style->has_result ? &slot->result : NULL);
 }
 
-static void close_output(struct command_slot *slot)
+static void close_file(int *file)
 {
-	if (slot->output >= 0)
-		close(slot->output);
-	slot->output = -1;
+	if (*file >= 0)
+		close(*file);
+	*file = -1;
+}
+
+/* Returns false if the output could not be stored. */
+static bool end_capture(struct command_slot *slot)
+{
+	bool is_copied = command_output_close(slot->capture);
+
+	slot->capture = NULL;
+	return is_copied;
 }
 
 void command_slot_stop(struct command_slot *slot)
@@ -43,6 +56,8 @@ void command_slot_stop(struct command_slot *slot)
 
 void command_slot_fini(struct command_slot *slot)
 {
+	if (slot->child != NULL && !command_output_is_complete(slot->capture))
+		child_signal_group(slot->child, SIGKILL);
 	if (slot->child != NULL)
 		child_stop(slot->child, 0);
 	child_free(slot->child);
@@ -52,42 +67,66 @@ void command_slot_fini(struct command_slot *slot)
 	slot->persistent = NULL;
 	error_tail_close(slot->errors);
 	slot->errors = NULL;
-	close_output(slot);
+	(void)end_capture(slot);
+	close_file(&slot->output);
 	buffer_fini(&slot->result);
 }
 
-static int start_guarded(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input)
+/* pipes: NULL, or pipes[1] gets the read end of the command's stdout. */
+static int start_guarded(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input,
+	int *pipes)
 {
-	int *output = slot->command->style->has_result ? &slot->output : job->output;
+	int ends[2];
 
-	close_output(slot);
-	if (output != NULL) {
-		*output = memfd_create("output", MFD_CLOEXEC);
-		if (*output < 0)
-			return command_failed(argv[0]);
-	}
+	if (pipes != NULL && pipe2(ends, O_CLOEXEC) != 0)
+		return command_failed(argv[0]);
 	lease_supervisor_start(&slot->leased, runtime_loop(slot->command->runtime),
 		&(struct guardian_options){.argv = argv,
 			.input = &input,
-			.output = output,
+			.output = pipes != NULL ? ends : NULL,
 			.errors = error_tail_descriptor(slot->errors),
 			.lease_until = job->stop_at,
 			.grace = slot->command->grace,
 			.has_strict_grace = true,
 			.may_spare = job->may_spare});
+	if (pipes != NULL) {
+		close(ends[1]);
+		pipes[1] = ends[0];
+	}
 	return 0;
 }
 
-static int start_process(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input)
+static int spawn(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input, int *pipes)
 {
 	struct runtime *runtime = slot->command->runtime;
 	int status = 0;
 
 	if (job->stop_at != MSEC_NEVER || slot->errors != NULL)
-		return start_guarded(slot, job, argv, input);
-	slot->child = job->output != NULL ? command_start_answering(runtime, argv, &input, job->output, &status)
-					  : command_start(runtime, argv, &input, &status);
+		return start_guarded(slot, job, argv, input, pipes);
+	slot->child = pipes != NULL ? command_start_answering(runtime, argv, &input, pipes, &status)
+				    : command_start(runtime, argv, &input, &status);
 	return slot->child != NULL ? 0 : status;
+}
+
+static int start_process(struct command_slot *slot, const struct slot_job *job, char *const *argv, struct bytes input)
+{
+	bool has_result = slot->command->style->has_result;
+	int pipes[2] = {-1, -1};
+
+	close_file(&slot->output);
+	if (!has_result && job->output == NULL)
+		return spawn(slot, job, argv, input, NULL);
+	int file = memfd_create("output", MFD_CLOEXEC), copy = file >= 0 ? fcntl(file, F_DUPFD_CLOEXEC, 0) : -1;
+	int status = copy >= 0 ? spawn(slot, job, argv, input, pipes) : command_failed(argv[0]);
+
+	if (status != 0) {
+		close_file(&file);
+		close_file(&copy);
+		return status;
+	}
+	*(has_result ? &slot->output : job->output) = file;
+	slot->capture = command_output_open(slot->command->runtime, pipes[1], copy, has_result ? RESULT_KEPT : job->output_max);
+	return 0;
 }
 
 int command_slot_start(struct command_slot *slot, const struct slot_job *job)
@@ -124,6 +163,8 @@ static bool reap_child(struct command_slot *slot, struct guardian_end *end)
 		return false;
 	if (end->status == 0 && slot->stop_signal != 0) /* as under a guardian */
 		end->status = 128 + slot->stop_signal;
+	if (end->status == 0 && !command_output_is_complete(slot->capture))
+		return false;
 	slot->stop_signal = 0;
 	end->reading = child_reading_of(slot->child);
 	child_free(slot->child);
@@ -150,14 +191,27 @@ static bool has_ended(struct command_slot *slot, msec stop_at, struct guardian_e
 	return true;
 }
 
+/* A job with a result does more than print, so it is not interrupted. */
+static void capture_output(struct command_slot *slot)
+{
+	bool had_room = !command_output_has_overflowed(slot->capture);
+
+	command_output_turn(slot->capture);
+	if (had_room && command_output_has_overflowed(slot->capture) && !slot->command->style->has_result)
+		command_slot_signal(slot, SIGKILL);
+}
+
 /* Status 0 would also acknowledge the jobs that the command has not read. */
 bool command_slot_turn(struct command_slot *slot, msec stop_at, struct guardian_end *end)
 {
 	bool is_sweeping = slot->leased.phase == LEASE_SUPERVISOR_ENDED;
 
 	error_tail_turn(slot->errors);
+	capture_output(slot);
 	if (!has_ended(slot, stop_at, end))
 		return false;
+	if (!end_capture(slot) && end->status == 0)
+		end->status = slot->leased.end.status = EXIT_WRAPPER;
 	if (!is_sweeping) /* a second cut would discard the job's text */
 		error_tail_cut(slot->errors);
 	if (slot->command->style->batch.size > 0 && end->status == 0 && !end->lease_was_over &&
@@ -200,8 +254,8 @@ void command_slot_signal(struct command_slot *slot, int signal_number)
 		persistent_command_signal(slot->persistent, signal_number);
 	} else if (slot->child == NULL) {
 		slot->leased.signal = signal_number;
-	} else if (!child_has_ended(slot->child, &status)) {
-		child_signal(slot->child, signal_number);
+	} else if (!child_has_ended(slot->child, &status) || !command_output_is_complete(slot->capture)) {
+		child_signal_group(slot->child, signal_number);
 		slot->stop_signal = signal_number;
 	}
 }
@@ -220,7 +274,7 @@ struct bytes command_slot_result(struct command_slot *slot, size_t size_max, str
 
 		slot->result.size = size > 0 ? (size_t)size : 0;
 		end->status = size < 0 ? EXIT_WRAPPER : end->status;
-		close_output(slot);
+		close_file(&slot->output);
 	}
 	if (slot->result.size <= size_max)
 		return buffer_bytes(&slot->result);

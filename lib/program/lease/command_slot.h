@@ -4,6 +4,7 @@
  *      start or refuse --> turn, until it has ended --> sweep, until its processes are gone
  *
  * A job is a record of a stream, a job of a queue, or a batch of them. All times are by guardian_clock.
+ * If its output is captured, a job succeeds only when that output is complete; see command_output.h.
  */
 #ifndef CMD_COMMAND_SLOT_H
 #define CMD_COMMAND_SLOT_H
@@ -28,6 +29,7 @@ struct command_slot { /* the caller may read `refusal` */
 	struct lease_supervisor leased;
 	struct persistent_command *persistent; /* NULL: the command is not persistent */
 	struct error_tail *errors; /* NULL: the command inherits stderr */
+	struct command_output *capture; /* of the running job; NULL: the command inherits stdout */
 	int output; /* with style.has_result: the stdout of the last job, in memory; -1: none */
 	struct buffer result;
 };
@@ -36,7 +38,9 @@ struct slot_job { /* borrowed */
 	struct worker_job work; /* `data` is the stdin or the argument. The rest is for a persistent command */
 	msec stop_at; /* MSEC_NEVER: it has neither a lease nor a timeout */
 	bool may_spare; /* see guardian_options */
-	int *output; /* as for command_start_answering; NULL: the command inherits stdout */
+	/* Gets a file in memory for the command's stdout, which the caller closes. NULL: the command inherits stdout. */
+	int *output;
+	size_t output_max; /* bytes; the command is killed when the file has more. 0: no limit */
 };
 
 void command_slot_init(struct command_slot *slot, const struct slot_command *command);

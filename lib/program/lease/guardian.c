@@ -56,6 +56,7 @@ struct guard {
 	int status;            /* of the command, once it has ended */
 	int orders;            /* -1: the caller has closed the pipe */
 	int reports;
+	int output;            /* the read end of the command's stdout, until no process has the other end; otherwise -1 */
 	int children;          /* a signalfd */
 	int timer;
 	int kill_switch[2];    /* a pipe; see arm_kill_switch */
@@ -186,11 +187,16 @@ static bool is_ending(const struct guard *guard)
 	return guard->lease_was_over || guard->leftovers == LEFTOVERS_STOPPED;
 }
 
+static bool awaits_output(const struct guard *guard)
+{
+	return guard->has_ended && guard->status == 0 && guard->output >= 0;
+}
+
 static void expire_lease(struct guard *guard, msec now)
 {
 	if (is_ending(guard))
 		return;
-	if (guard->leftovers == LEFTOVERS_LINGER && guard->status == 0)
+	if (awaits_output(guard) || (guard->leftovers == LEFTOVERS_LINGER && guard->status == 0))
 		guard->status = 128 + SIGTERM;
 	guard->lease_was_over = true;
 	end_group(guard, now);
@@ -241,6 +247,8 @@ static void read_order(struct guard *guard, msec now)
 
 	if (stops)
 		guard->stop_signal = order.signal;
+	if ((stops || order.signal == SIGKILL) && awaits_output(guard))
+		guard->status = 128 + order.signal;
 	if (group_exists(guard) && stops && is_lingering(guard))
 		stop_leftovers(guard, now);
 	else if (order.signal != 0)
@@ -303,14 +311,16 @@ static msec next_step(const struct guard *guard, msec now)
 /* Uses a timerfd because, unlike the timeout of poll(2), it advances while the host is suspended. */
 static void wait_for_events(struct guard *guard, msec due)
 {
-	struct pollfd wait[3] = {{.fd = guard->orders, .events = POLLIN}, {.fd = guard->children, .events = POLLIN},
-		{.fd = guard->timer, .events = POLLIN}};
+	struct pollfd wait[4] = {{.fd = guard->orders, .events = POLLIN}, {.fd = guard->children, .events = POLLIN},
+		{.fd = guard->timer, .events = POLLIN}, {.fd = guard->output}};
 	struct itimerspec at = {.it_value = {0}};
 
 	if (due != MSEC_NEVER)
 		at.it_value = (struct timespec){due / 1000, due % 1000 * 1000000 + 1};
 	(void)timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &at, NULL);
-	(void)poll(wait, 3, -1);
+	(void)poll(wait, 4, -1);
+	if (wait[3].revents != 0)
+		guard->output = -1;
 	if (wait[1].revents != 0) /* first, so that a signal does not count for a command that has already exited */
 		reap(guard);
 	if (wait[0].revents != 0)
@@ -343,8 +353,8 @@ static void guard_command(struct guard *guard)
 {
 	msec now = guardian_clock();
 
-	while (!guard->has_ended || (!guard->is_spared && must_await_group(guard, now))) {
-		if (guard->has_ended && !is_ending(guard) && guard->leftovers == LEFTOVERS_NONE) {
+	while (!guard->has_ended || awaits_output(guard) || (!guard->is_spared && must_await_group(guard, now))) {
+		if (guard->has_ended && !awaits_output(guard) && !is_ending(guard) && guard->leftovers == LEFTOVERS_NONE) {
 			handle_leftovers(guard, now);
 		} else if (is_lingering(guard) && now >= guard->linger_until) {
 			stop_leftovers(guard, now);
@@ -362,8 +372,9 @@ static void guard_command(struct guard *guard)
 }
 
 /* Closes the caller's descriptors, so that its port and data directory are free once it dies. Inheritable ones stay open. */
-static void close_own_fds(int orders, int reports, const struct local_lock *host_lock)
+static void close_own_fds(const struct guard *guard)
 {
+	const struct local_lock *host_lock = guard->options->host_lock;
 	struct pollfd probe[OWN_FD_MAX];
 
 	for (int fd = 0; fd < OWN_FD_MAX; fd++)
@@ -371,7 +382,8 @@ static void close_own_fds(int orders, int reports, const struct local_lock *host
 	(void)poll(probe, OWN_FD_MAX, 0); /* finds the unused numbers in one call; if it fails, each is tried */
 	for (int fd = STDERR_FILENO + 1; fd < OWN_FD_MAX; fd++) {
 		int flags = probe[fd].revents & POLLNVAL ? -1 : fcntl(fd, F_GETFD);
-		bool is_needed = fd == orders || fd == reports || (host_lock && local_lock_owns_fd(host_lock, fd));
+		bool is_needed = fd == guard->orders || fd == guard->reports || fd == guard->output ||
+			(host_lock && local_lock_owns_fd(host_lock, fd));
 
 		if (!is_needed && flags >= 0 && (flags & FD_CLOEXEC))
 			close(fd);
@@ -401,8 +413,9 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 	if (options->pipes)
 		has_input = dup2(options->pipes[0], STDIN_FILENO) >= 0 && dup2(options->pipes[1], STDOUT_FILENO) >= 0;
 	has_input = has_input && (!options->errors || dup2(*options->errors, STDERR_FILENO) >= 0);
-	if (has_input && (!options->output || dup2(*options->output, STDOUT_FILENO) >= 0)) {
-		close_own_fds(guard->orders, guard->reports, options->host_lock);
+	if (has_input &&
+		(!options->output || (dup2(options->output[1], STDOUT_FILENO) >= 0 && close(options->output[1]) == 0))) {
+		close_own_fds(guard);
 		guard->children = watch_children();
 		guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
 		is_ready = guard->children >= 0 && guard->timer >= 0 && pipe2(guard->kill_switch, O_CLOEXEC) == 0;
@@ -417,10 +430,10 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 	}
 	setpgid(guard->command, guard->command); /* the command may not have done so yet, and signals need the group */
 	arm_kill_switch(guard, guard->command);
-	if (options->pipes) {   /* so that the caller notices when the command closes them */
+	if (options->pipes) /* so that the caller notices when the command closes them */
 		close(STDIN_FILENO);
+	if (options->pipes || options->output)
 		close(STDOUT_FILENO);
-	}
 	return true;
 }
 
@@ -432,7 +445,8 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 		.kill_at = MSEC_NEVER,
 		.shares_terminal = !options->input && !options->pipes && isatty(STDIN_FILENO),
 		.orders = orders,
-		.reports = reports};
+		.reports = reports,
+		.output = options->output ? options->output[0] : -1};
 	bool is_foreground = guard.shares_terminal && terminal_is_ours();
 	struct guardian_report report = {.event = GUARDIAN_ENDED};
 

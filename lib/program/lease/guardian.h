@@ -7,6 +7,7 @@
  * itself, unless a signal ended the command or its job has failed. It is then ended in the same way, and status 0 becomes 125.
  * Descendants that have left the group (descendants.h) count as part of it after a signal or once the lease has expired, and
  * always with `may_spare` or `pipes`. If the guardian is killed, the kernel kills the group, but not those descendants.
+ * With `output`, a command that has exited with status 0 counts as running until every process has closed that pipe.
  *
  *     caller  --orders-->   guardian  --fork, exec-->  command (its own process group)
  *             <--reports--
@@ -32,7 +33,7 @@ msec guardian_clock(void);
 struct guardian_options {            /* pointers are borrowed */
 	char *const *argv;
 	const struct bytes *input;   /* the command's stdin; NULL: it inherits ours, and the terminal */
-	const int *output;           /* with `input`: a descriptor for its stdout; NULL: it inherits ours */
+	const int *output;           /* with `input`: both ends of a pipe for its stdout; NULL: it inherits ours */
 	const int *errors;           /* a descriptor for its stderr; NULL: it inherits ours */
 	const int *pipes;            /* instead of `input`: two descriptors for its stdin and stdout; may be NULL */
 	msec lease_until;            /* by guardian_clock; MSEC_NEVER: the lease needs no renewal */

@@ -43,9 +43,9 @@ struct child *command_start(struct runtime *runtime, char *const *argv, const st
 	return start(runtime, &(struct child_options){.argv = argv, .input = input}, status);
 }
 
-struct child *command_start_answering(struct runtime *runtime, char *const *argv, const struct bytes *input, int *output, int *status)
+struct child *command_start_answering(struct runtime *runtime, char *const *argv, const struct bytes *input, int pipes[2], int *status)
 {
-	return start(runtime, &(struct child_options){.argv = argv, .input = input, .output = output}, status);
+	return start(runtime, &(struct child_options){.argv = argv, .input = input, .pipes = pipes}, status);
 }
 
 struct child *command_start_piped(struct runtime *runtime, char *const *argv, int pipes[2], int *status)

@@ -12,8 +12,8 @@
  * told, and *status is 127 (no such program), 126 (it cannot be run) or 125 (no process could be created).
  */
 struct child *command_start(struct runtime *runtime, char *const *argv, const struct bytes *input, int *status);
-/* The same; *output is a file in memory with what it prints, which the caller closes. */
-struct child *command_start_answering(struct runtime *runtime, char *const *argv, const struct bytes *input, int *output, int *status);
+/* The same; pipes[1] is the read end of its stdout, which the caller closes. */
+struct child *command_start_answering(struct runtime *runtime, char *const *argv, const struct bytes *input, int pipes[2], int *status);
 /* The same with pipes to its stdin and from its stdout (child_options.pipes), which the caller closes. */
 struct child *command_start_piped(struct runtime *runtime, char *const *argv, int pipes[2], int *status);
 

@@ -14,6 +14,13 @@ has_succeeded() { [ "$(member "$1" last_run)" = "done" ]; }
 serve() { ready mosaik pqueue -q serve jobs --lan --expect 1 "$@"; }
 keep() { serve "$@" && mosaik pqueue edit jobs --keep-done 1h -w "$(scaled 20)"; }
 
+@test "a result includes what a child prints after the command's exit" {
+	keep
+	mosaik pqueue push jobs 1 a hello
+	mosaik pqueue work jobs --reply -c 1 -- sh -c 'cat; { while [ -e /proc/$$ ]; do :; done; echo late; } &'
+	[ "$(mosaik pqueue result jobs a | xargs)" = 'hello late' ]
+}
+
 @test "a done job keeps its result, is pushed only once, and expires" {
 	serve --capacity 1
 	mosaik pqueue push jobs 1 a hello -w "$(scaled 20)"

@@ -1,0 +1,101 @@
+/* command_output.c - see command_output.h. */
+#include "program/lease/command_output.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "io/os/stdio.h"
+#include "io/runtime/runtime.h"
+
+static constexpr size_t CHUNK_SIZE = 65536; /* bytes */
+static constexpr size_t CHUNKS_PER_TURN = 16;
+
+struct command_output {
+	struct runtime *runtime;
+	struct input *input;
+	int source, file;
+	size_t room; /* bytes that the file may still get */
+	bool is_readable, has_failed;
+};
+
+static void on_ready(void *self)
+{
+	((struct command_output *)self)->is_readable = true;
+}
+
+struct command_output *command_output_open(struct runtime *runtime, int source, int file, size_t size_max)
+{
+	struct command_output *self = memory_new(sizeof *self);
+
+	(void)fcntl(source, F_SETFL, O_NONBLOCK);
+	*self = (struct command_output){runtime, .source = source, .file = file, .room = size_max > 0 ? size_max + 1 : SIZE_MAX,
+		.is_readable = true};
+	self->input = input_open(runtime_loop(runtime), source, on_ready, self);
+	return self;
+}
+
+static void store(struct command_output *self, const uint8_t *chunk, size_t size)
+{
+	size = u64_min(size, self->room);
+	self->room -= size;
+	self->has_failed |= size > 0 && write(self->file, chunk, size) != (ssize_t)size;
+}
+
+void command_output_turn(struct command_output *self)
+{
+	uint8_t chunk[CHUNK_SIZE];
+
+	if (!self)
+		return;
+	for (size_t i = 0; i < CHUNKS_PER_TURN && self->is_readable; i++) {
+		size_t size = 0;
+		enum stdio_status status = input_read(self->input, chunk, sizeof chunk, &size);
+
+		self->is_readable = status == STDIO_OK;
+		self->has_failed |= status == STDIO_FAILED;
+		store(self, chunk, size);
+	}
+	if (self->is_readable)
+		runtime_again(self->runtime);
+}
+
+bool command_output_is_complete(const struct command_output *self)
+{
+	struct pollfd state = {.fd = self ? self->source : -1};
+
+	return !self || poll(&state, 1, 0) == 1;
+}
+
+bool command_output_has_overflowed(const struct command_output *self)
+{
+	return self && self->room == 0;
+}
+
+/* It bypasses input_read, which can defer a read to the next turn. */
+static void drain(struct command_output *self)
+{
+	uint8_t chunk[CHUNK_SIZE];
+	ssize_t size;
+
+	while ((size = read(self->source, chunk, sizeof chunk)) > 0)
+		store(self, chunk, (size_t)size);
+	self->has_failed |= size < 0;
+}
+
+bool command_output_close(struct command_output *self)
+{
+	if (!self)
+		return true;
+	if (command_output_is_complete(self))
+		drain(self);
+	bool is_copied = !self->has_failed;
+
+	input_close(self->input);
+	close(self->source);
+	close(self->file);
+	memory_free(self);
+	return is_copied;
+}

@@ -36,19 +36,35 @@ static void print_verdict(const struct into_program *program, const struct stage
 		inform("taking over stage '%s' at offset %" PRIu64, program->settings->as, answer->offset);
 }
 
+/* Another group name has another mark, so it would repeat the output that the target has under this one. */
 static void report_other_group(const struct into_program *program, const struct stage_answer *answer)
 {
 	const char *source = program->stream[STAGE_SOURCE], *group = program->settings->as;
+	char remedy[TEXT_SIZE] = "give --as another name";
 
+	if (program->stage.mark.offset > 0)
+		snprintf(remedy, sizeof remedy, "to continue after the output that '%s' has, run %s and start the stage again",
+			program->stream[STAGE_TARGET], ADVICE("mosaik stream delete-group %s %s", source, group));
 	if (answer->target.size == 0)
-		report("usage", nullptr, "consumer group '%s' of stream '%s' is not a stage; give --as another name", group,
-			source);
+		report("usage", nullptr, "consumer group '%s' of stream '%s' is not a stage; %s", group, source, remedy);
 	else if (bytes_equal(answer->target, program->stage.options.target))
-		report("usage", nullptr, "stage '%s' of stream '%s' has another filter; give the same one, or use another name",
-			group, source);
+		report("usage", nullptr, "stage '%s' of stream '%s' has another filter; give the same one, or %s", group,
+			source, remedy);
 	else
-		report("usage", nullptr, "stage '%s' of stream '%s' writes into '%.*s'; give --as another name", group, source,
-			(int)answer->target.size, (const char *)answer->target.data);
+		report("usage", nullptr, "stage '%s' of stream '%s' writes into '%.*s'; %s", group, source,
+			(int)answer->target.size, (const char *)answer->target.data, remedy);
+}
+
+static void report_missing_mark(const struct into_program *program)
+{
+	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
+
+	report("rolled-back", nullptr,
+		"stream '%s' was restored or recovered, and '%s' has no mark '%s'. If the source had another name, find "
+		"the old mark with %s, and give its number to %s. If '%s' has none of the output, run %s",
+		source, target, program->mark_name, ADVICE("mosaik stream marks %s", target),
+		ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name), target,
+		ADVICE("mosaik stream delete-group %s %s", source, program->settings->as));
 }
 
 static void report_refusal(const struct into_program *program, const struct stage_answer *answer)
@@ -63,6 +79,8 @@ static void report_refusal(const struct into_program *program, const struct stag
 			"stream '%s' has deleted the records from offset %" PRIu64
 			" to %s, and '%s' lacks their output; to continue without them, run %s",
 			source, answer->offset, first, target, ADVICE("mosaik stream rewind %s %s %s", source, group, first));
+	else if (answer->verdict == STAGE_FORKED && program->stage.mark.offset == 0)
+		report_missing_mark(program);
 	else if (answer->verdict == STAGE_FORKED)
 		report("rolled-back", nullptr,
 			"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
@@ -144,6 +162,10 @@ void into_notices_print(void *self, const struct stage_notice *notice)
 		break;
 	case STAGE_NOTICE_MARKS_FULL:
 		report("full", nullptr, "stream '%s' " STREAM_MARKS_ARE_FULL, target, STREAM_MARKS_MAX);
+		break;
+	case STAGE_NOTICE_STILL_FULL:
+		report("full", nullptr, "--for has expired, but stream '%s' has no space; the next run continues at its mark",
+			target);
 		break;
 	case STAGE_NOTICE_REQUEST_FAILED:
 		(void)(notice->error == ERROR_MALFORMED ? remote_malformed()

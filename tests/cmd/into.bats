@@ -90,6 +90,72 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	[ "$(records | wc -lc | xargs)" = '40 4000040' ]
 }
 
+@test "the output of a stage or a reply ends when the last process closes it" {
+	streams
+	# The child starts to read once the command has exited.
+	local late='exec 3<&0; { while [ -e /proc/$$ ]; do :; done; cat <&3 >/dev/stdout; } &'
+	seq 4 | publish
+	stage -c 2 -- sh -c "$late"
+	stage -c 2 --keep-stderr -- sh -c "$late"
+	has_records '1 2 3 4'
+	for options in '' '--job-timeout 1h'; do
+		# shellcheck disable=SC2086  # several words
+		background mosaik consume --reply -c 1 $options echo -- sh -c "$late"
+		[ "$(mosaik produce --replies -m hello echo)" = hello ]
+		status_of "$pid"
+	done
+}
+
+@test "a timeout stops a child that keeps the output open, and endless output fails its record" {
+	streams
+	seq 1 | publish
+	for options in --strict '--strict --keep-stderr'; do
+		# shellcheck disable=SC2086  # several words
+		run -65 --separate-stderr stage $options --job-timeout 200ms -- sh -c 'cat; tail -f /dev/null &'
+		[[ $stderr == *"record 0 "*"timed out"* ]]
+		# shellcheck disable=SC2086
+		run -65 --separate-stderr stage $options -- sh -c 'cat; yes &'
+		[[ $stderr == *"record 0 "*"exceeds"* ]]
+		mosaik stream retry in s
+	done
+	has_records ''
+}
+
+@test "--for ends the wait for a target that is missing or full" {
+	streams
+	head -c 9000000 /dev/urandom | publish -F raw
+	run -69 mosaik consume --as t --into missing --for 1ms in
+	mosaik stream create small --keep 1G --quota 4M -q
+	until run --separate-stderr mosaik consume --as s --into small --for 1s in && ((status == 75)); do
+		((++tries < 60))
+	done
+	[[ $stderr == *"error[full]"* ]]
+}
+
+@test "a stage repeats nothing after its source or its target was restored under another name" {
+	streams
+	seq 3 | publish
+	stage -c 3
+	eventually has_group offset 3
+	mosaik backup save in.mosaik in
+	mosaik backup restore in.mosaik in --into in2 --create -q
+	echo 4 | mosaik produce --replicated in2
+	run -65 --separate-stderr mosaik consume --as s --into out -c 1 in2
+	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in2 OFFSET'"* ]]
+	mosaik stream reset-mark out s@in2 "$(mosaik stream mark out s@in)"
+	mosaik consume --as s --into out -c 1 in2
+	has_records '1 2 3 4'
+
+	mosaik backup save out.mosaik out
+	mosaik backup restore out.mosaik out --into out2 --create -q
+	echo 5 | mosaik produce --replicated in2
+	run -64 --separate-stderr mosaik consume --as s --into out2 in2
+	[[ $stderr == *"'mosaik stream delete-group in2 s'"* ]]
+	mosaik stream delete-group in2 s
+	mosaik consume --as s --into out2 -c 1 in2
+	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5' ]
+}
+
 @test "a record that would split fails, unless the framing holds it" {
 	streams
 	printf 'a\0b\nc\0d\0' | publish -0

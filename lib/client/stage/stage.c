@@ -205,7 +205,8 @@ static void check_limits(struct stage *stage)
 
 	if (options->count > 0 && stage->records >= options->count)
 		stage_finish(stage, STAGE_EXIT_YES);
-	if (stage->now >= msec_after(stage->started_at, options->run_for))
+	/* Before the first answer, status 1 would hide a stream that is unreachable. */
+	if (stage->now >= msec_after(stage->started_at, options->run_for) && stage->reporter.answers > 0)
 		stage_finish(stage, stage->records + stage->batched > 0 ? STAGE_EXIT_YES : STAGE_EXIT_NO);
 	if (stage->now >= options->deadline) {
 		stage_fail(stage, STAGE_EXIT_DEADLINE, (struct stage_notice){.kind = STAGE_NOTICE_EXPIRED});

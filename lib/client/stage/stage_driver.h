@@ -24,6 +24,7 @@ enum stage_notice_kind : uint8_t {
 	STAGE_NOTICE_WITHHELD, /* answer: `idle` has passed, but the group is paused, delayed or blocked */
 	STAGE_NOTICE_DAMAGED, /* offset */
 	STAGE_NOTICE_MARKS_FULL,
+	STAGE_NOTICE_STILL_FULL, /* `run_for` has passed, and the target has no space */
 	STAGE_NOTICE_UNREACHABLE, /* side */
 	STAGE_NOTICE_REQUEST_FAILED, /* side, error: ERROR_OLDER_MEMBER, ERROR_NO_PERMISSION or ERROR_MALFORMED */
 	STAGE_NOTICE_EXPIRED

@@ -54,6 +54,12 @@ static void warn_once(struct stage *stage, enum stage_side side, enum stage_noti
 	stage_notify(stage, (struct stage_notice){.kind = kind, .side = side});
 }
 
+/* From then on, the stage waits for an election, but not for the end of an outage or for space. */
+static bool is_overtime(const struct stage *stage)
+{
+	return stage->now >= msec_after(stage->started_at, stage->options.run_for);
+}
+
 static bool is_refusal(enum error reason)
 {
 	return reason == ERROR_NO_CAPACITY || reason == ERROR_BUSY || reason == ERROR_NOT_LEADER || reason == ERROR_FROZEN ||
@@ -74,7 +80,9 @@ static void on_result(struct stage *stage, enum stage_side side, const struct cl
 	link->is_draining |= !(side == STAGE_SOURCE ? stage_source_on_result : stage_target_on_result)(stage, fact);
 	msec refused_since = msec_max(link->waits_since, link->moved_at);
 
-	if (is_full) {
+	if (is_full && is_overtime(stage)) {
+		stage_fail(stage, STAGE_EXIT_TEMPORARY, (struct stage_notice){.kind = STAGE_NOTICE_STILL_FULL});
+	} else if (is_full) {
 		link->waits_since = stage->now;
 		warn_once(stage, side, STAGE_NOTICE_TARGET_FULL);
 	}
@@ -103,7 +111,7 @@ static msec after_wait(const struct stage *stage, enum stage_side side, msec spa
 
 static msec fails_at(const struct stage *stage, enum stage_side side)
 {
-	return after_wait(stage, side, msec_max(stage->options.leader_wait, ELECTION_WITHIN));
+	return after_wait(stage, side, msec_max(is_overtime(stage) ? 0 : stage->options.leader_wait, ELECTION_WITHIN));
 }
 
 void stage_link_turn(struct stage *stage, enum stage_side side)

@@ -10,6 +10,10 @@
  *          confirmed one was stored, and a failure counts once.
  *      G4  A mark is accepted only if the source still has the history in which it was made.
  *      G5  An answer waits for the commit of every change before it.
+ *      G6  A missing mark is not accepted if the confirmed one is of an earlier run. A restore may have renamed the source,
+ *          and the target then has the mark under the old name.
+ *      G7  A mark beyond the end of the present run proves a rollback of all hosts. New records would hide that, so the group
+ *          then accepts only a mark that an operator has set.
  */
 #include "streams/protocol/leader.h"
 
@@ -18,6 +22,7 @@
 #include "streams/protocol/streams_internal.h"
 
 #define CALLS_MAX 256 /* of one group, that wait for a commit */
+#define RUN_ROLLED_BACK UINT64_MAX /* in the confirmed mark, for G7; no replicated stream has this run */
 
 struct stage_call {
 	uint64_t request;
@@ -123,6 +128,14 @@ static bool has_history_of(const struct producer *producer, struct stage_mark ma
 		if (past->run[i].number == mark.run)
 			return mark.offset <= past->run[i + 1].first;
 	return false;
+}
+
+/* G6 */
+static bool may_be_renamed(const struct crew *crew, struct stage_mark mark)
+{
+	uint64_t run = crew->stage->stored.confirmed.run;
+
+	return mark.offset == 0 && run != 0 && run != crew->producer->run;
 }
 
 /* A target that has a mark was filled by an earlier group of this name, which the start options were meant for. */
@@ -251,6 +264,19 @@ static void count_failure(struct crew *crew, msec now, const struct stage_report
 	(void)crew_note_edit(crew);
 }
 
+static bool accepts_mark(struct crew *crew, struct stage_mark mark)
+{
+	struct stage_mark *confirmed = &crew->stage->stored.confirmed;
+
+	if (confirmed->run == RUN_ROLLED_BACK && mark.run != 0) /* G7 */
+		return false;
+	if (mark.run == crew->producer->run && mark.offset > crew->producer->next) {
+		confirmed->run = RUN_ROLLED_BACK;
+		(void)crew_note_edit(crew);
+	}
+	return has_history_of(crew->producer, mark) && !may_be_renamed(crew, mark);
+}
+
 /* The report is the holder's. */
 static enum stage_verdict take_report(struct crew *crew, msec now, const struct stage_report *report)
 {
@@ -260,7 +286,7 @@ static enum stage_verdict take_report(struct crew *crew, msec now, const struct 
 
 	if (!is_current && !is_confirmed)
 		return STAGE_READ_MARK;
-	if (!has_history_of(crew->producer, report->mark))
+	if (!accepts_mark(crew, report->mark))
 		return STAGE_FORKED;
 	if (!is_confirmed)
 		confirm_mark(crew, now, report->mark);

@@ -220,6 +220,24 @@ static void a_stage_that_moves_no_mark_is_reported(void **state)
 	assert_int_equal(backlog_of(bench).finished, 2);
 }
 
+static void after_a_rollback_only_a_reset_mark_is_accepted(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 1, STAGE_IS_IDLE);
+
+	report.mark = (struct stage_mark){RUN, RECORDS + 1};
+	assert_int_equal(send_report(bench, report), STAGE_FORKED);
+	elect(bench);
+	report.mark.offset = RECORDS; /* as if the source had grown */
+	assert_int_equal(send_report(bench, report), STAGE_FORKED);
+	report.mark = (struct stage_mark){.offset = 1};
+	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+	assert_int_equal(bench->answer.offset, 1);
+	report.revision = bench->answer.revision;
+	report.mark = (struct stage_mark){RUN, 2};
+	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+}
+
 static void the_group_refuses_claims_and_other_targets(void **state)
 {
 	struct bench *bench = *state;
@@ -243,6 +261,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_pause_waits_until_the_stage_is_idle, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_rewind_only_goes_forward_and_an_answer_awaits_its_commit, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_stage_that_moves_no_mark_is_reported, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(after_a_rollback_only_a_reset_mark_is_accepted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_group_refuses_claims_and_other_targets, set_up, tear_down),
 	};
 

@@ -35,6 +35,7 @@ static struct {
 	pid_t owner; /* the process that has the thread; 0: writes block */
 	log_queue_describe *describe;
 	uv_thread_t thread;
+	uint64_t unreported; /* lines that were dropped or whose write failed; only for that thread */
 	uv_mutex_t mutex; /* protects the following fields */
 	uv_cond_t filled, drained;
 	struct log_line *first, **last; /* a line stays here until it is written */
@@ -45,7 +46,7 @@ static struct {
 } queue;
 
 /* Another process may have made the descriptor non-blocking. */
-static void write_all(struct bytes text)
+static bool write_all(struct bytes text)
 {
 	for (size_t done = 0; done < text.size;) {
 		ssize_t size = write(STDERR_FILENO, text.data + done, text.size - done);
@@ -55,8 +56,9 @@ static void write_all(struct bytes text)
 		else if (size < 0 && errno == EAGAIN)
 			(void)poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
 		else if (size == 0 || errno != EINTR)
-			return;
+			return false;
 	}
+	return true;
 }
 
 static void append(struct bytes text)
@@ -79,11 +81,13 @@ static void write_first(void)
 	char note[NOTE_SIZE];
 
 	uv_mutex_unlock(&queue.mutex);
-	if (line->dropped_before > 0) {
-		queue.describe(line->dropped_before, note, sizeof note);
-		write_all(bytes_of_text(note));
+	queue.unreported += line->dropped_before;
+	if (queue.unreported > 0) {
+		queue.describe(queue.unreported, note, sizeof note);
+		if (write_all(bytes_of_text(note)))
+			queue.unreported = 0;
 	}
-	write_all(bytes_of(line->text, line->size));
+	queue.unreported += !write_all(bytes_of(line->text, line->size));
 	uv_mutex_lock(&queue.mutex);
 	queue.size -= line->size;
 	queue.first = line->next;
@@ -173,7 +177,7 @@ void log_queue_write(struct bytes text, bool is_error)
 	if (queue.owner == getpid())
 		enqueue(text, is_error);
 	else if (queue.owner == 0 || poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, 0) == 1)
-		write_all(text);
+		(void)write_all(text);
 	errno = reason;
 }
 

@@ -243,7 +243,7 @@ static void describe_drops(uint64_t dropped, char *out, size_t size)
 	char stamp[STAMP_SIZE];
 
 	write_time(stamp);
-	snprintf(out, size, "%s%s: warning: %llu log lines were dropped, because stderr was not read\n", stamp, speaker_name(),
+	snprintf(out, size, "%s%s: warning: %llu log lines were dropped, because stderr was blocked or full\n", stamp, speaker_name(),
 		(unsigned long long)dropped);
 }
 

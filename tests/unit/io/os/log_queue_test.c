@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -75,9 +76,37 @@ static void every_line_is_written_or_counted_and_the_last_error_arrives(void **s
 	close(done[0]);
 }
 
+/* A datagram above the size of the send buffer fails, like a write to a full disk. */
+static void a_failed_write_is_counted(void **state)
+{
+	static const char large[1 << 16];
+	char line[LINE_SIZE] = "";
+	int log[2], status;
+	pid_t child;
+
+	(void)state;
+	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, log), 0);
+	assert_int_equal(setsockopt(log[1], SOL_SOCKET, SO_SNDBUF, &(int){8192}, sizeof(int)), 0);
+	child = fork();
+	if (child == 0) {
+		dup2(log[1], STDERR_FILENO);
+		log_queue_start(describe);
+		log_queue_write(bytes_of(large, sizeof large), false);
+		log_queue_write(bytes_of_text("next\n"), false);
+		log_queue_finish();
+		_exit(0);
+	}
+	close(log[1]);
+	assert_true(read(log[0], line, sizeof line - 1) > 0);
+	assert_string_equal(line, "dropped 1\n");
+	assert_int_equal(waitpid(child, &status, 0), child);
+	close(log[0]);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(every_line_is_written_or_counted_and_the_last_error_arrives)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(every_line_is_written_or_counted_and_the_last_error_arrives),
+		cmocka_unit_test(a_failed_write_is_counted)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

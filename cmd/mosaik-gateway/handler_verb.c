@@ -3,7 +3,7 @@
  *
  * A `get` of several entries begins on the shared channel. If one answer cannot hold them, it begins again with a snapshot.
  *
- * An add.raw that was skipped for its Idempotency-Key reads that job, because only the same body is a retry.
+ * An `add` that was skipped for its Idempotency-Key reads that job, because only the same body is a retry.
  */
 #include "program/formats/json_put.h"
 #include "program/api/api_operands.h"
@@ -18,7 +18,7 @@
 struct verb_task {
 	struct api_operands operands;
 	bool has_answer;
-	bool compares; /* the job that has the key of an add.raw */
+	bool compares; /* the job that has the key of an `add` */
 	uint64_t snapshot; /* the version of the first answer */
 };
 

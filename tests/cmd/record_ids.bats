@@ -107,7 +107,7 @@ refuses_another_body() {
 	[ "$(jq -r '.error + " " + .applied' <<<"$reply")" = 'exists no' ]
 }
 
-@test "the key of add.raw names the job, and one body" {
+@test "the key of add and add.raw names the job, and one body" {
 	background mosaik-pqueue serve jobs --lan --expect 1 --data q 2>q.err
 	mosaik-pqueue len jobs -w "$(scaled 60)"
 	gateway g
@@ -119,6 +119,11 @@ refuses_another_body() {
 	post 200 pqueue/jobs/claim '{"ttl":"1h"}'
 	post 200 pqueue/jobs/ack "$(lease_of "$reply")"
 	refuses_another_body
+	for added in true false; do
+		keyed 200 pqueue/jobs/add j '{"value":"three","delay":"1h"}'
+		[ "$reply" = "{\"added\":$added,\"key\":\"j\"}" ]
+	done
+	keyed 409 pqueue/jobs/add j '{"value":"four"}'
 }
 
 @test "the stored sample has its ids, and its backup does not" {

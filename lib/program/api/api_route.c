@@ -211,7 +211,7 @@ enum api_media api_route_media(const struct api_route *route)
 
 bool api_route_takes_key(const struct api_route *route)
 {
-	return route->action == API_DO_APPEND || strcmp(route->name, API_ADD_RAW) == 0;
+	return route->action == API_DO_APPEND || route->verb == verb_find(COLLECTION_PQUEUE, "add");
 }
 
 bool api_route_has_settings(const struct api_route *route)

@@ -57,8 +57,11 @@ export class Reject extends Error {
 
 const now = () => performance.now() / 1000;
 
+/** @type {WeakSet<MosaikError>} those with status 401 after which another gateway is tried */
+const localRefusals = new WeakSet();
+
 /** @param {unknown} error */
-const isTransient = error => error instanceof MosaikError && [0, 503, 504].includes(error.status);
+const isTransient = error => error instanceof MosaikError && ([0, 503, 504].includes(error.status) || localRefusals.has(error));
 
 /** @param {unknown} error @param {string} word */
 const isError = (error, word) => error instanceof MosaikError && error.error === word;
@@ -143,6 +146,7 @@ export class Client {
 	#headers;
 	#retryFor;
 	#warn;
+	#refusing = new Set(); // the gateways that have answered 401 since the last success
 	#stopping = new AbortController();
 
 	/**
@@ -267,6 +271,8 @@ export class Client {
 	 * @returns {Promise<Lease & AsyncDisposable & {release(): Promise<void>}>}
 	 */
 	async lock(name, {wait = Infinity, ttl = 10} = {}) {
+		if (typeof wait !== 'number')
+			throw new TypeError('wait must be a number of seconds');
 		for (let end = now() + wait, failures = 0; ;) {
 			try {
 				const rest = Number(Math.max(0, Math.min(LOCK_WAIT, end - now())).toFixed(3));
@@ -346,6 +352,8 @@ export class Client {
 	 * @returns {Promise<Lease & Disposable>}
 	 */
 	async #lease(store, verb, members) {
+		if (typeof members.ttl !== 'number')
+			throw new TypeError('ttl must be a number of seconds');
 		const {ttl} = members, asked = now(), lease = await this.#request(`${store}/${verb}`, members);
 		const ended = new AbortController();
 		/** @type {NodeJS.Timeout | undefined} */
@@ -440,6 +448,8 @@ export class Client {
 			const status = response.statusCode ?? 0;
 
 			applied = 'unknown';
+			if (status === 200)
+				this.#refusing.clear();
 			if (status === 200 && verb === 'watch')
 				yield* readLines(response);
 			else if (status === 200)
@@ -454,6 +464,11 @@ export class Client {
 			const error = cause instanceof MosaikError ? cause
 				: new MosaikError({status: 0, error: 'no-answer', detail: `${address}: ${cause}`, applied});
 
+			// During a rotation, another gateway may know the token.
+			if (error.status === 401 && this.#refusing.add(number).size < this.#gateways.length)
+				localRefusals.add(error);
+			else if (error.status === 401)
+				this.#refusing.clear();
 			if (isTransient(error))
 				this.#current = (number + 1) % this.#gateways.length;
 			if (error.status === 0 || error.error === 'http')

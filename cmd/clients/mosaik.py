@@ -49,6 +49,7 @@ class Error(Exception):
         self.error: str = problem["error"]
         self.applied: str = problem.get("applied", "no")
         self.problem = problem
+        self._is_transient = self.status in (0, 503, 504)
 
     def __str__(self) -> str:
         return f"{self.error}: {self.problem['detail']}"
@@ -87,7 +88,7 @@ class Lease(Members):
 
 
 def _is_transient(error: Error) -> bool:
-    return error.status in (0, 503, 504)
+    return error._is_transient
 
 
 def _lost(store: str) -> Error:
@@ -198,12 +199,13 @@ class Client:
         self._headers = {"Accept": "application/json"} | ({"Authorization": f"Bearer {token}"} if token else {})
         self._retry_for = retry_for
         self._waiting: set[socket.socket] = set()  # of watches and of waits for a lock
+        self._refusing: set[int] = set()  # the gateways that have answered 401 since the last success
         self.stopped = False
 
-    def call(self, route: str, /, *, idempotent: bool = False, **members: Any) -> Any:
+    def call(self, route: str, members: Members | None = None, /, *, idempotent: bool = False, **more: Any) -> Any:
         """Sends KIND/NAME/VERB, and returns its JSON response. A write that may have taken effect is repeated only if it is
         `idempotent`, or if the gateway recognises the repetition."""
-        verb = route.rpartition("/")[2]
+        verb, members = route.rpartition("/")[2], (members or {}) | more
         is_numbered = verb == "append" and any(members.get(name) is not None for name in ("id", "id_by", "number_by", "after"))
         may_repeat = idempotent or is_numbered or verb in _REPEATABLE
         end, is_uncertain, failures = time.monotonic() + self._retry_for, False, 0
@@ -294,6 +296,8 @@ class Client:
 
     def _lease(self, store: str, verb: str, members: Members) -> Lease:
         """Requests a lease. If it has expired on arrival, as after a freeze of this process, raises `lost`."""
+        if not isinstance(members["ttl"], int | float):
+            raise TypeError("ttl must be a number of seconds")
         sent = time.monotonic()
         lease = Lease(self._request(f"{store}/{verb}", members), sent)
         if lease.lost:
@@ -393,6 +397,7 @@ class Client:
                 connection.request("POST", path, body.encode(), self._headers)
                 response = connection.getresponse()
                 if response.status == 200:
+                    self._refusing.clear()
                     yield response
                 elif response.headers.get_content_type() == "application/problem+json":
                     raise Error(_decode(json.loads(response.read())))
@@ -405,6 +410,11 @@ class Client:
                     cleanup.pop_all()
                     gateway.idle.append((connection, time.monotonic()))
         except Error as error:
+            if error.status == 401:  # during a rotation, another gateway may know the token
+                self._refusing.add(number)
+                error._is_transient = len(self._refusing) < len(self._gateways)
+                if not error._is_transient:
+                    self._refusing.clear()
             if _is_transient(error):
                 self._current = (number + 1) % len(self._gateways)
             raise

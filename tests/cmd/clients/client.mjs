@@ -25,6 +25,17 @@ test('a write skips a dead gateway, and keeps its bytes', async () => {
 	await assert.rejects(client.call('map/conf/get', {key: 'none'}), {status: 404, error: 'not-found'});
 });
 
+test('a refused token is tried at each gateway', async () => {
+	const refusal = {status: 401, lines: [{...BUSY, status: 401, error: 'token'}]};
+
+	await plan('len', refusal);
+	await new Client([process.env.PROXY, process.env.PROXY]).call('map/conf/len');
+	await plan('len', refusal);
+	await assert.rejects(client.call('map/conf/len'), {error: 'token'});
+});
+
+test('a ttl must be a number', () => assert.rejects(client.lock('b', {ttl: '5s'}), TypeError));
+
 test('a write is repeated only if that is safe', async () => {
 	await plan('incr', {status: 503, lines: [BUSY]});
 	await client.call('map/conf/incr', {key: 'n'});

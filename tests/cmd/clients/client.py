@@ -24,6 +24,18 @@ class ClientTest(unittest.TestCase):
             client.call("map/conf/get", key="none")
         self.assertEqual((caught.exception.status, caught.exception.error), (404, "not-found"))
 
+    def test_a_refused_token_is_tried_at_each_gateway(self) -> None:
+        refusal = BUSY | {"status": 401, "error": "token"}
+        self.plan("len", status=401, lines=[refusal])
+        Client([os.environ["PROXY"]] * 2).call("map/conf/len", {})
+        self.plan("len", status=401, lines=[refusal])
+        with self.assertRaisesRegex(Error, "^token"):
+            self.client.call("map/conf/len")
+
+    def test_a_ttl_must_be_a_number(self) -> None:
+        with self.assertRaises(TypeError), self.client.lock("b", ttl="5s"):
+            pass
+
     def test_a_write_is_repeated_only_if_that_is_safe(self) -> None:
         self.plan("incr", status=503, lines=[BUSY])
         self.client.call("map/conf/incr", key="n")

@@ -12,8 +12,8 @@
  *      G5  An answer waits for the commit of every change before it.
  *      G6  A missing mark is not accepted if the confirmed one is of an earlier run. A restore may have renamed the source,
  *          and the target then has the mark under the old name.
- *      G7  A mark beyond the end of the present run proves a rollback of all hosts. New records would hide that, so the group
- *          then accepts only a mark that an operator has set.
+ *      G7  A mark of the present run proves a rollback of all hosts if it is beyond the end, or comes with a revision that the
+ *          group has not reached. New records would hide that, so the group then accepts only a mark that an operator has set.
  */
 #include "streams/protocol/leader.h"
 
@@ -167,7 +167,8 @@ static enum stage_verdict create_group(struct producer *producer, msec now, cons
 
 	account_set_label(crew->account, claim->label);
 	crew->account->mode.retry = claim->mode.retry;
-	crew_stage_restore(crew, now, &(struct checkpoint_stage){report->target, report->mark, .origin = start, .revision = 1});
+	crew_stage_restore(crew, now,
+		&(struct checkpoint_stage){report->target, report->mark, .origin = start, .revision = report->revision + 1});
 	(void)crew_stage_move(crew, u64_max(start, report->mark.offset));
 	crew_note_departure(crew, now);
 	(void)crew_note_edit(crew);
@@ -257,6 +258,7 @@ static void count_failure(struct crew *crew, msec now, const struct stage_report
 		list_append(&crew->unloaded, &account_open(account, account->cursor++, bytes_of(NULL, 0))->queue);
 	struct open_record *record = failing_record(crew);
 
+	ASSERT(record != NULL);
 	record->status = report->failure.status > 0 ? (uint8_t)report->failure.status : 0;
 	(void)crew_fail_record(crew, now, record, &(struct member_failure){.failure = report->failure, .scope = FAILED_ALONE},
 		bytes_of(NULL, 0));
@@ -264,16 +266,20 @@ static void count_failure(struct crew *crew, msec now, const struct stage_report
 	(void)crew_note_edit(crew);
 }
 
-static bool accepts_mark(struct crew *crew, struct stage_mark mark)
+/* G7. A group without a confirmed mark may have replaced a deleted one, whose revisions were higher. */
+static bool proves_rollback(const struct crew *crew, const struct stage_report *report)
 {
-	struct stage_mark *confirmed = &crew->stage->stored.confirmed;
+	const struct checkpoint_stage *stored = &crew->stage->stored;
+	bool has_lost_reports = report->revision > stored->revision && stored->confirmed.run != 0 &&
+		report->mark.offset > stored->confirmed.offset;
 
-	if (confirmed->run == RUN_ROLLED_BACK && mark.run != 0) /* G7 */
+	return report->mark.run == crew->producer->run && (report->mark.offset > crew->producer->next || has_lost_reports);
+}
+
+static bool accepts_mark(const struct crew *crew, struct stage_mark mark)
+{
+	if (crew->stage->stored.confirmed.run == RUN_ROLLED_BACK && mark.run != 0) /* G7 */
 		return false;
-	if (mark.run == crew->producer->run && mark.offset > crew->producer->next) {
-		confirmed->run = RUN_ROLLED_BACK;
-		(void)crew_note_edit(crew);
-	}
 	return has_history_of(crew->producer, mark) && !may_be_renamed(crew, mark);
 }
 
@@ -284,6 +290,11 @@ static enum stage_verdict take_report(struct crew *crew, msec now, const struct 
 	bool is_current = report->revision == stored->revision; /* G3 */
 	bool is_confirmed = stage_mark_equal(report->mark, stored->confirmed);
 
+	if (report->revision >= stored->revision && proves_rollback(crew, report)) {
+		crew->stage->stored.confirmed.run = RUN_ROLLED_BACK;
+		(void)crew_note_edit(crew);
+		return STAGE_FORKED;
+	}
 	if (!is_current && !is_confirmed)
 		return STAGE_READ_MARK;
 	if (!accepts_mark(crew, report->mark))

@@ -238,6 +238,20 @@ static void after_a_rollback_only_a_reset_mark_is_accepted(void **state)
 	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
 }
 
+static void a_running_stage_detects_a_rollback_that_new_records_hide(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 1, STAGE_IS_BUSY);
+
+	report.mark = (struct stage_mark){RUN, 1};
+	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+	report.mark.offset = 2;
+	report.revision = bench->answer.revision + 1;
+	assert_int_equal(send_report(bench, report), STAGE_FORKED);
+	report.revision = bench->answer.revision;
+	assert_int_equal(send_report(bench, report), STAGE_FORKED);
+}
+
 static void the_group_refuses_claims_and_other_targets(void **state)
 {
 	struct bench *bench = *state;
@@ -262,6 +276,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_rewind_only_goes_forward_and_an_answer_awaits_its_commit, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_stage_that_moves_no_mark_is_reported, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(after_a_rollback_only_a_reset_mark_is_accepted, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_running_stage_detects_a_rollback_that_new_records_hide, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_group_refuses_claims_and_other_targets, set_up, tear_down),
 	};
 

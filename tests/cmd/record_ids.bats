@@ -60,6 +60,8 @@ stores_again() { publish -m '{"id":1}' && has_rows 1 1; }
 @test "an id is forgotten after --dedup" {
 	replica 1 --expect 1
 	publish -m '{"id":1}'
+	run -64 stream edit --dedup 500ms
+	[[ $output == *"from 1s to 3650d"* ]]
 	stream edit --dedup 1s
 	eventually stores_again
 }

@@ -126,12 +126,15 @@ static void explain_number(const struct setting_row *row, const char *text, char
 							       : "";
 	char least[RETENTION_TEXT_SIZE];
 
-	retention_text_format((struct stream_retention){.bytes = row->least, .age = MSEC_NEVER}, least);
+	if (row->form == SETTING_AS_DURATION)
+		retention_text_format_duration((msec)row->least, least);
+	else
+		retention_text_format((struct stream_retention){.bytes = row->least, .age = MSEC_NEVER}, least);
 	if (row->form == SETTING_AS_ODD_COUNT)
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s must be 1, 3 or 5", row->name);
 	else if (row->form == SETTING_AS_DURATION)
-		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: '%.64s' is not a duration from 1ms to 3650d%s", row->name, text,
-			or_word);
+		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: '%.64s' is not a duration from %s to 3650d%s", row->name, text,
+			least, or_word);
 	else if (row->form == SETTING_AS_SIZE)
 		snprintf(problem, SETTING_PROBLEM_SIZE, "--%s: '%.64s' is not a size of at least %s (512M, 2G)%s", row->name,
 			text, least, or_word);

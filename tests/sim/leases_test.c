@@ -239,7 +239,7 @@ static void claim(struct leases_world *world, struct model_actor *caller)
 {
 	msec ttl = world->has_faults ? STREAM_LEASE_TTL_MIN + (msec)draw(world, (uint64_t)world->ttl_max) : 60000;
 	struct stream_claim claim = {group, stream_holder_new(draw(world, UINT64_MAX), ttl), caller->replaced,
-		1 + draw(world, HOLDS_MAX), (msec)draw(world, STREAM_CLAIM_WAIT_MAX), bytes_of_text("billing"),
+		1 + draw(world, HOLDS_MAX), (msec)draw(world, STREAM_CLAIM_WAIT_MAX), .label = bytes_of_text("billing"),
 		.mode = world->mode};
 
 	caller->replaced = 0;

@@ -249,6 +249,29 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	has_records '1 2 3 8 9'
 }
 
+@test "a stage stops at a source that was rolled back and has grown past the mark" {
+	serve() { ready mosaik stream serve in --keep all --lan --expect 1 --data in.d </dev/null 2>>in.err; }
+	end() { kill "$pid" && status_of "$pid"; }
+	start h1
+	mosaik stream create out -q
+	serve
+	seq 3 | publish
+	end
+	cp -a in.d older
+	serve
+	seq 4 5 | publish
+	stage -c 5
+	end
+	cp -aT older in.d
+	serve
+	seq 6 9 | publish
+	run -65 --separate-stderr stage --idle 1h
+	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in OFFSET'"* ]]
+	mosaik stream reset-mark out s@in 3
+	stage -c 4
+	has_records '1 2 3 4 5 6 7 8 9'
+}
+
 @test "a stage refuses a loop, several sources, and the group of another consumer or target" {
 	run -64 mosaik consume --as s --into in in
 	run -64 mosaik consume --as s --into out in other

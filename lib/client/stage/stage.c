@@ -1,5 +1,6 @@
 /* stage.c - see stage.h. This part has the subscription, and the way to the exit. */
 #include "client/stage/stage_internal.h"
+#include "streams/records/resume_cursor.h"
 
 static constexpr msec STOP_WITHIN = 2000; /* for the last appends after a signal, and for the last report */
 static constexpr msec RESUBSCRIBE_AFTER = 100;
@@ -41,6 +42,23 @@ void stage_fini(struct stage *stage)
 
 /* ---- the subscription ---- */
 
+static void subscribe(struct stage *stage)
+{
+	stage->overlap = stage->input.checksum != 0;
+	stage->options.driver->subscribe(stage->options.self,
+		&(struct consumer_options){.record_max = STREAM_RECORD_MAX,
+			.from = {ORIGIN_RECORD, stage->input.end - stage->overlap},
+			.wants_about = true,
+			.wants_input_ends = true,
+			.wants_stamps = true});
+}
+
+static void resubscribe(struct stage *stage)
+{
+	stage->options.driver->unsubscribe(stage->options.self);
+	subscribe(stage);
+}
+
 void stage_start_flow(struct stage *stage, const struct stage_answer *answer)
 {
 	ASSERT(stage->flow == STAGE_HALTED);
@@ -52,12 +70,9 @@ void stage_start_flow(struct stage *stage, const struct stage_answer *answer)
 	if (answer->attempts > 0)
 		stage->batch_bytes = 1;
 	stage_input_init(&stage->input, stage->position);
-	stage->options.driver->subscribe(stage->options.self,
-		&(struct consumer_options){.record_max = STREAM_RECORD_MAX,
-			.from = {ORIGIN_RECORD, stage->position},
-			.wants_about = true,
-			.wants_input_ends = true,
-			.wants_stamps = true});
+	if (stage->position == stage->mark.offset && stage->position > answer->first)
+		stage->input.checksum = stage->mark_checksum;
+	subscribe(stage);
 }
 
 void stage_halt(struct stage *stage)
@@ -82,7 +97,17 @@ static void restart(struct stage *stage)
 
 static bool continues_input(const struct stage *stage, const struct streams_fact *fact)
 {
-	return fact->run == stage->run && fact->sequence == stage->input.end && !fact->is_older;
+	return fact->run == stage->run && fact->sequence == stage->input.end - stage->overlap && !fact->is_older;
+}
+
+static void on_damage(struct stage *stage, uint64_t offset)
+{
+	if (offset >= stage->input.end) {
+		stage->damaged_at = offset;
+		return;
+	}
+	stage->input.checksum = 0; /* the stage needs that record only for the comparison */
+	resubscribe(stage);
 }
 
 static void on_event(struct stage *stage, const struct streams_fact *fact)
@@ -90,29 +115,68 @@ static void on_event(struct stage *stage, const struct streams_fact *fact)
 	if (fact->kind == CONSUMER_SUBSCRIBED || fact->kind == CONSUMER_INPUT_ENDED)
 		stage->forms = fact->about.forms;
 	if (fact->kind == CONSUMER_DAMAGED)
-		stage->damaged_at = fact->sequence;
+		on_damage(stage, fact->sequence);
 	else if (fact->kind == CONSUMER_LOST && fact->reason == ERROR_NO_PERMISSION && fact->was_there)
 		stage_fail_request(stage, STAGE_SOURCE, fact->reason);
 	else if (fact->kind == CONSUMER_GAP || fact->kind == CONSUMER_BATCH ||
 		(fact->kind == CONSUMER_SUBSCRIBED && !continues_input(stage, fact)))
 		restart(stage);
+	else if (fact->kind == CONSUMER_SUBSCRIBED && stage->overlap == 0 && stage->input.checksum != 0)
+		resubscribe(stage); /* the node has found a replica again */
+}
+
+/* Removes the repeated record from the batch. Returns false if it differs from the one that the stage has read before. */
+static bool take_overlap(struct stage *stage, struct streams_fact *batch)
+{
+	struct bytes record = {};
+
+	(void)records_next(&batch->records, &record);
+	stage->overlap = 0;
+	batch->count--;
+	return resume_cursor_after(batch->sequence++, (uint64_t)batch->stamp.produced, record).checksum == stage->input.checksum;
+}
+
+/* A change after the mark does no harm, and a restart compares the record before the mark. */
+static void on_changed_source(struct stage *stage)
+{
+	if (stage->input.end > stage->mark.offset)
+		restart(stage);
+	else
+		stage_fail(stage, STAGE_EXIT_DATA,
+			(struct stage_notice){STAGE_NOTICE_REFUSED, .answer = &(struct stage_answer){.verdict = STAGE_FORKED}});
+}
+
+/* Returns true if the input has taken the message. */
+static bool on_batch(struct stage *stage, struct streams_fact batch)
+{
+	const struct stage_options *options = &stage->options;
+
+	if (stage->overlap > 0 && !take_overlap(stage, &batch)) {
+		on_changed_source(stage);
+		return false;
+	}
+	stage->forms = batch.about.forms;
+	if (batch.count == 0) {
+		options->driver->credit(options->self, batch.link, blob_size(batch.message), batch.sequence);
+		return false;
+	}
+	stage->starved_since = MSEC_NEVER;
+	stage_input_add(&stage->input, stage->now, &batch,
+		options->parallel > 0 ? options->driver->commands->describe(options->self, &batch) : nullptr);
+	return true;
 }
 
 void stage_on_stream(struct stage *stage, msec now, const struct streams_fact *fact)
 {
-	const struct stage_options *options = &stage->options;
 	bool is_of_source = stage->flow != STAGE_HALTED && !id_is_zero(&fact->replica);
 
 	stage->now = now;
 	if (is_of_source && fact->kind == CONSUMER_BATCH && fact->count > 0 && continues_input(stage, fact)) {
-		stage->forms = fact->about.forms;
-		stage->starved_since = MSEC_NEVER;
-		stage_input_add(&stage->input, now, fact,
-			options->parallel > 0 ? options->driver->commands->describe(options->self, fact) : nullptr);
-		return;
-	}
-	if (is_of_source)
+		if (on_batch(stage, *fact))
+			return;
+	} else if (is_of_source) {
 		on_event(stage, fact);
+	}
 	blob_drop(fact->message);
 }
 

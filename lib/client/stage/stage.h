@@ -11,6 +11,9 @@
  * predecessor, whichever process sends it. Everything else can be dropped at any time: the stage then reads the mark, reports
  * it, and starts at the offset in the answer.
  *
+ * A rollback of all the source's hosts keeps its run. So each subscription starts with the last record that the stage knows,
+ * and compares its checksum. The mark has that of the record before it.
+ *
  * A batch whose command fails, or whose output exceeds one append, is halved. Only a record that fails alone is reported.
  * After a full batch has succeeded, the size doubles again, as far as its output would still fit.
  */
@@ -131,6 +134,7 @@ struct stage {
 	uint64_t appended; /* records of that output */
 
 	struct stage_mark mark; /* the target's, as far as the stage knows */
+	uint64_t mark_checksum; /* of the source's record before it; 0: unknown */
 	uint64_t position; /* the offset of the first batch; at least that of the mark */
 	uint64_t run; /* of the source, in which the input is read */
 	uint64_t damaged_at; /* the offset of a record that no replica has; UINT64_MAX: none */
@@ -138,6 +142,7 @@ struct stage {
 	struct criteria *criteria; /* NULL: none */
 	struct form_span forms; /* of the source */
 	struct stage_input input;
+	uint64_t overlap; /* 1: the subscription has yet to repeat the last record of the input; otherwise 0 */
 
 	struct list batches; /* struct stage_batch: unconfirmed, with consecutive offsets */
 	size_t cost; /* bytes of those that have their output */

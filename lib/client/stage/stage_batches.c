@@ -89,6 +89,7 @@ bool stage_batches_has_commands(const struct stage *stage)
 static void add_batch(struct stage *stage, struct stage_batch *batch)
 {
 	ASSERT(batch->first < batch->end);
+	batch->checksum = stage_input_checksum(&stage->input, batch->end - 1);
 	list_append(&stage->batches, &batch->place);
 	stage->batched += batch->taken;
 	if (stage->appender.unsent == &stage->batches)

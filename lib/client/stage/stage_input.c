@@ -3,6 +3,7 @@
 
 #include "core/base/memory.h"
 #include "streams/protocol/source_compressed.h"
+#include "streams/records/resume_cursor.h"
 
 static struct stage_chunk *chunk_of(const struct stage_input *input, struct list *node)
 {
@@ -38,6 +39,28 @@ void stage_input_fini(struct stage_input *input)
 	stage_input_init(input, 0);
 }
 
+static uint64_t checksum_in(const struct stage_chunk *chunk, uint64_t offset)
+{
+	struct bytes rest = chunk->records, record = {};
+
+	for (uint64_t next = chunk->first; next <= offset; next++)
+		(void)records_next(&rest, &record);
+	return resume_cursor_after(offset, (uint64_t)chunk->stamp.produced, record).checksum;
+}
+
+uint64_t stage_input_checksum(const struct stage_input *input, uint64_t offset)
+{
+	struct list *node = input->chunks.next;
+
+	ASSERT(offset < input->end && !list_is_empty(&input->chunks));
+	while (LIST_OF(node, struct stage_chunk, place)->end <= offset)
+		node = node->next;
+	const struct stage_chunk *chunk = LIST_OF(node, struct stage_chunk, place);
+
+	ASSERT(chunk->first <= offset);
+	return offset + 1 == chunk->end ? chunk->checksum : checksum_in(chunk, offset);
+}
+
 void stage_input_add(struct stage_input *input, msec now, const struct streams_fact *batch, void *metadata)
 {
 	struct stage_chunk *chunk = memory_new(sizeof *chunk);
@@ -55,6 +78,7 @@ void stage_input_add(struct stage_input *input, msec now, const struct streams_f
 		.arrived_at = now};
 	list_append(&input->chunks, &chunk->place);
 	input->end = chunk->end;
+	input->checksum = chunk->checksum = checksum_in(chunk, chunk->end - 1);
 	input->unread += chunk->records.size;
 	if (input->uncredited == &input->chunks)
 		input->uncredited = &chunk->place;

@@ -17,6 +17,7 @@ struct stage_chunk {
 	struct bytes records; /* inside the message */
 	struct bytes compressed; /* their form on the link, which the message also holds; empty: they arrived plain */
 	struct stamp stamp;
+	uint64_t checksum; /* of its last record */
 	struct form_span forms;
 	void *metadata;
 	link_id link;
@@ -31,6 +32,7 @@ struct stage_input {
 	struct bytes rest; /* of the current chunk's records, from the cursor on */
 	uint64_t cursor, end; /* offsets */
 	size_t unread; /* bytes from the cursor on */
+	uint64_t checksum; /* of the record before `end`, as in records/resume_cursor.h; 0: unknown */
 };
 
 void stage_input_init(struct stage_input *input, uint64_t offset);
@@ -40,6 +42,7 @@ void stage_input_fini(struct stage_input *input); /* leaves it empty and valid *
 void stage_input_add(struct stage_input *input, msec now, const struct streams_fact *batch, void *metadata);
 /* Moves the cursor over records of the current chunk, which have `size` bytes with their heads. */
 void stage_input_advance(struct stage_input *input, uint64_t count, size_t size);
+uint64_t stage_input_checksum(const struct stage_input *input, uint64_t offset); /* of a record that is not released */
 void stage_input_rewind(struct stage_input *input, uint64_t offset); /* it must not be released */
 void stage_input_release(struct stage_input *input, uint64_t offset); /* frees the credited chunks before it */
 /* Returns the next chunk whose credit is due, once each, or NULL. read_ahead: bytes that may wait after the cursor. */

@@ -12,6 +12,7 @@ constexpr size_t STAGE_BATCH_BYTES_FIRST = (size_t)512 * KIB;
 struct stage_batch {
 	struct list place;
 	uint64_t first, end; /* offsets in the source */
+	uint64_t checksum; /* of the record before `end` */
 	uint64_t taken; /* the records among them that match the filter */
 	uint64_t last_taken; /* the offset of the last such record */
 	size_t size; /* their bytes, with heads */

@@ -40,7 +40,7 @@ static void encode(struct stage *stage, struct stage_batch *batch)
 		.version = batch->form,
 		.expected = expected.offset,
 		.expected_run = expected.run,
-		.mark = {.name = stage->options.mark_name, .number = batch->end, .run = stage->run},
+		.mark = {.name = stage->options.mark_name, .number = batch->end, .run = stage->run, .checksum = batch->checksum},
 		.batch = {.count = batch->count,
 			.produced = batch->stamp.produced,
 			.again = batch->stamp.again,
@@ -125,6 +125,7 @@ static void confirm(struct stage *stage, struct stage_mark mark)
 		stage->records += batch->taken;
 		stage->bytes += batch->size;
 		stage->appended += batch->count;
+		stage->mark_checksum = batch->checksum;
 		if (batch->taken > 0)
 			stage->active_at = stage->now;
 		stage_batches_free(stage, batch);
@@ -178,6 +179,7 @@ static bool on_mark(struct stage *stage, const struct client_fact *fact)
 		confirm(stage, mark);
 	else if (!stage_mark_equal(mark, stage->mark))
 		adopt_mark(stage, mark);
+	stage->mark_checksum = stored.checksum;
 	stage->appender.needs_mark = false;
 	stage->appender.read_after = stage->appender.asked_after;
 	const struct stage_batch *first = stage_batch_at(stage, stage->batches.next);

@@ -43,24 +43,34 @@ struct id stream_mark_key(struct bytes name)
 	return id_hash(name);
 }
 
+static size_t field_count(struct stream_mark mark)
+{
+	return mark.run == 0 ? 2 : mark.checksum == 0 ? 3 : 4;
+}
+
 void stream_mark_put(struct buffer *out, struct stream_mark mark)
 {
-	cbor_put_array(out, mark.run != 0 ? 3 : 2);
+	size_t fields = field_count(mark);
+
+	cbor_put_array(out, fields);
 	cbor_put_bytes(out, mark.name);
 	cbor_put_uint(out, mark.number);
-	if (mark.run != 0)
+	if (fields >= 3)
 		cbor_put_uint(out, mark.run);
+	if (fields == 4)
+		cbor_put_uint(out, mark.checksum);
 }
 
 struct stream_mark stream_mark_get(struct cbor *in)
 {
-	size_t fields = cbor_array(in, 3);
+	size_t fields = cbor_array(in, 4);
 	struct stream_mark mark;
 
 	mark.name = cbor_bytes(in);
 	mark.number = cbor_uint_up_to(in, NUMBERING_MAX);
-	mark.run = fields == 3 ? cbor_uint(in) : 0;
-	if (mark.name.size > STREAM_MARK_NAME_MAX || fields != (mark.run != 0 ? 3 : 2))
+	mark.run = fields >= 3 ? cbor_uint(in) : 0;
+	mark.checksum = fields == 4 ? cbor_uint(in) : 0;
+	if (mark.name.size > STREAM_MARK_NAME_MAX || fields != field_count(mark))
 		cbor_fail(in);
 	return mark;
 }

@@ -20,6 +20,7 @@ struct stream_mark {
 	struct bytes name; /* borrowed */
 	uint64_t number; /* 0: the publisher has no mark */
 	uint64_t run; /* 0: it is a publisher's, or an operator has set it */
+	uint64_t checksum; /* with a run: of the source's record before the number (records/resume_cursor.h); 0: none */
 };
 
 /* The answer to STREAM_QUERY_MARKS, which is the CBOR array [next, bytes]. */
@@ -33,7 +34,7 @@ bool stream_mark_is_name(struct bytes name); /* for clients; a replica checks on
 struct bytes stream_mark_name_of_stage(struct bytes source, struct bytes group, char room[STREAM_MARK_NAME_MAX]);
 struct id stream_mark_key(struct bytes name);
 
-/* As the CBOR array [name, number], or [name, number, run], which needs SKILL_V0_9. */
+/* As the CBOR array [name, number, run, checksum], without final zeros after the number. A run needs SKILL_V0_9. */
 void stream_mark_put(struct buffer *out, struct stream_mark mark);
 struct stream_mark stream_mark_get(struct cbor *in);
 MUST_CHECK enum error stream_mark_decode(struct bytes encoded, struct stream_mark *out); /* needs a name and a number */

@@ -7,7 +7,7 @@
  *      1  [publisher, next number, offset after its last record]             least recently used first
  *      2  [name, version, checkpoint]                                         consumer groups, by name
  *      3  [publisher, [form, first, end, start, done]]                        only after DECLARE, and not in backups
- *      4  [name, number] or [name, number, run]                               marks, by key; they precede type 3
+ *      4  a mark, as in stream_mark.h                                         marks, by key; they precede type 3
  *      5  a list of ids                                                       see stream_ids.h; last, and not in backups
  *      6  the ages of the ids                                                 likewise
  */

@@ -200,6 +200,9 @@ export class Client {
 	 * @returns {Promise<Members>}
 	 */
 	async publish(stream, data, id) {
+		// Other values can differ and still have the same text, so the stream would skip their records.
+		if (id !== undefined && id !== null && typeof id !== 'string' && !Number.isSafeInteger(id))
+			throw new TypeError('id must be a string or an integer');
 		return this.call(`stream/${stream}/append`, {data: toText(data, refuseOpaque), id: String(id ?? randomUUID())});
 	}
 

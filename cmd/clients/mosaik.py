@@ -222,6 +222,8 @@ class Client:
 
     def publish(self, stream: str, data: object, id: str | int | None = None) -> Members:
         """Appends a string, bytes, or any other value as JSON. The stream stores each id once; the default is random."""
+        if not isinstance(id, str | int | None):  # other values can differ and still have the same text
+            raise TypeError("id must be a string or an integer")
         answer: Members = self.call(f"stream/{stream}/append", data=_to_text(data), id=str(uuid.uuid4() if id is None else id))
         return answer
 

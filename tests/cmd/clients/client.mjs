@@ -36,6 +36,11 @@ test('a refused token is tried at each gateway', async () => {
 
 test('a ttl must be a number', () => assert.rejects(client.lock('b', {ttl: '5s'}), TypeError));
 
+test('an id must be a string or an integer', async () => {
+	for (const id of [{id: 'a'}, Buffer.from([0xff]), new Date(1), 2 ** 60])
+		await assert.rejects(client.publish('orders', 'x', id), TypeError);
+});
+
 test('a write is repeated only if that is safe', async () => {
 	await plan('incr', {status: 503, lines: [BUSY]});
 	await client.call('map/conf/incr', {key: 'n'});

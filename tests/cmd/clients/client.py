@@ -36,6 +36,10 @@ class ClientTest(unittest.TestCase):
         with self.assertRaises(TypeError), self.client.lock("b", ttl="5s"):
             pass
 
+    def test_an_id_must_be_a_string_or_an_integer(self) -> None:
+        with self.assertRaises(TypeError):
+            self.client.publish("orders", "x", object())
+
     def test_a_write_is_repeated_only_if_that_is_safe(self) -> None:
         self.plan("incr", status=503, lines=[BUSY])
         self.client.call("map/conf/incr", key="n")

@@ -123,7 +123,8 @@ static int report_failure(struct remote *remote, const char *name, enum stream_r
 	if (step == STREAM_RESTORE_NOT_EMPTY) {
 		report("not-empty", NULL,
 			"stream '%s' has had records or a part of another backup; only a new stream can be restored. "
-			"Restore into another with --into NAME --create. Or stop its publishers, delete it with %s, "
+			"Restore into another with --into NAME --create. Or, if you do not need its present records, stop its "
+			"publishers and stages, delete it with %s, "
 			"and restore with --create; if it is not placed, see 'Delete a store' in mosaik-operations(7)",
 			name, ADVICE("mosaik stream destroy %s --force", name));
 		return EXIT_DATA;

@@ -133,7 +133,8 @@ static bool take_overlap(struct stage *stage, struct streams_fact *batch)
 	(void)records_next(&batch->records, &record);
 	stage->overlap = 0;
 	batch->count--;
-	return resume_cursor_after(batch->sequence++, (uint64_t)batch->stamp.produced, record).checksum == stage->input.checksum;
+	return resume_cursor_after(batch->sequence++, (uint64_t)batch->stamp.produced, record).checksum ==
+		stage->input.checksum;
 }
 
 /* A change after the mark does no harm, and a restart compares the record before the mark. */

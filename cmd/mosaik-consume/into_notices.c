@@ -61,7 +61,7 @@ static void report_missing_mark(const struct into_program *program)
 
 	report("rolled-back", nullptr,
 		"stream '%s' was restored or recovered, and '%s' has no mark '%s'. If the source had another name, find "
-		"the old mark with %s, and give its number to %s. If '%s' has none of the output, run %s",
+		"the old mark with %s, and give its number to %s, or the offset at which the restore ended if that is lower. If '%s' has none of the output, run %s",
 		source, target, program->mark_name, ADVICE("mosaik stream marks %s", target),
 		ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name), target,
 		ADVICE("mosaik stream delete-group %s %s", source, program->settings->as));
@@ -84,7 +84,7 @@ static void report_refusal(const struct into_program *program, const struct stag
 	else if (answer->verdict == STAGE_FORKED)
 		report("rolled-back", nullptr,
 			"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
-			" whose output is in '%s'; choose where to continue with %s",
+			" whose output is in '%s'; choose where to continue, and run %s in the target's network",
 			source, program->stage.mark.offset, target,
 			ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name));
 	else if (answer->verdict == STAGE_OTHER_GROUP)

@@ -250,11 +250,12 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 }
 
 @test "a stage stops at a source that was rolled back and has grown past the mark" {
-	serve() { ready mosaik stream serve in --keep all --lan --expect 1 --data in.d </dev/null 2>>in.err; }
+	serve() { ready mosaik stream serve in --keep unfinished --lan --expect 1 --data in.d </dev/null 2>>in.err; }
 	end() { kill "$pid" && status_of "$pid"; }
 	start h1
 	mosaik stream create out -q
 	serve
+	mosaik stream create-group in s --into out
 	seq 3 | publish
 	end
 	cp -a in.d older

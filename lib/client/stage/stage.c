@@ -45,6 +45,7 @@ void stage_fini(struct stage *stage)
 static void subscribe(struct stage *stage)
 {
 	stage->overlap = stage->input.checksum != 0;
+	stage->is_mark_unchecked &= stage->overlap > 0;
 	stage->options.driver->subscribe(stage->options.self,
 		&(struct consumer_options){.record_max = STREAM_RECORD_MAX,
 			.from = {ORIGIN_RECORD, stage->input.end - stage->overlap},
@@ -156,6 +157,7 @@ static bool on_batch(struct stage *stage, struct streams_fact batch)
 		on_changed_source(stage);
 		return false;
 	}
+	stage->is_mark_unchecked = false;
 	stage->forms = batch.about.forms;
 	if (batch.count == 0) {
 		options->driver->credit(options->self, batch.link, blob_size(batch.message), batch.sequence);

@@ -135,6 +135,7 @@ struct stage {
 
 	struct stage_mark mark; /* the target's, as far as the stage knows */
 	uint64_t mark_checksum; /* of the source's record before it; 0: unknown */
+	bool is_mark_unchecked; /* another process has stored it, and no subscription has compared that record yet */
 	uint64_t position; /* the offset of the first batch; at least that of the mark */
 	uint64_t run; /* of the source, in which the input is read */
 	uint64_t damaged_at; /* the offset of a record that no replica has; UINT64_MAX: none */

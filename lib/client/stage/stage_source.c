@@ -52,6 +52,7 @@ void stage_source_turn(struct stage *stage)
 		.target = stage->options.target,
 		.revision = reporter->revision,
 		.mark = stage->mark,
+		.is_unchecked = stage->is_mark_unchecked,
 		.activity = activity_of(stage),
 		.failure = WORK_FAILURE(-1)};
 	struct buffer body = {};

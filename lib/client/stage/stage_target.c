@@ -8,6 +8,11 @@ static struct stage_mark mark_after(const struct stage *stage, const struct stag
 	return (struct stage_mark){stage->run, batch->end};
 }
 
+static struct stream_mark stored_after(const struct stage *stage, const struct stage_batch *batch)
+{
+	return (struct stream_mark){stage->options.mark_name, batch->end, stage->run, batch->checksum};
+}
+
 /* The target starts a new input at a new id, so the id depends only on the input, and not on this process. */
 static struct id publisher_of(const struct stage *stage, enum record_form form, uint64_t input_start)
 {
@@ -34,16 +39,15 @@ static bool compress(struct stage_appender *appender, struct bytes forwarded, st
 static void encode(struct stage *stage, struct stage_batch *batch)
 {
 	const struct stage_batch *before = stage_batch_at(stage, batch->place.prev);
-	struct stage_mark expected = before ? mark_after(stage, before) : stage->mark;
+	struct stream_mark expected = before
+		? stored_after(stage, before)
+		: (struct stream_mark){.number = stage->mark.offset, .run = stage->mark.run, .checksum = stage->mark_checksum};
 	struct stream_command command = {.kind = STREAM_APPEND_STAGED,
 		.id = publisher_of(stage, batch->form, batch->input_start),
 		.version = batch->form,
-		.expected = expected.offset,
-		.expected_run = expected.run,
-		.mark = {.name = stage->options.mark_name,
-			.number = batch->end,
-			.run = stage->run,
-			.checksum = batch->checksum},
+		.expected = expected.number,
+		.expected_history = stream_mark_history(expected),
+		.mark = stored_after(stage, batch),
 		.batch = {.count = batch->count,
 			.produced = batch->stamp.produced,
 			.again = batch->stamp.again,
@@ -139,12 +143,12 @@ static void confirm(struct stage *stage, struct stage_mark mark)
 	stage_link_note_progress(stage, STAGE_TARGET);
 }
 
-static bool is_own_mark(const struct stage *stage, struct stage_mark mark)
+static bool is_own_mark(const struct stage *stage, struct stage_mark mark, uint64_t checksum)
 {
 	LIST_EACH_OF (const struct stage_batch, batch, place, &stage->batches) {
 		if (batch->command.size == 0)
 			break;
-		if (stage_mark_equal(mark_after(stage, batch), mark))
+		if (stage_mark_equal(mark_after(stage, batch), mark) && batch->checksum == checksum)
 			return true;
 	}
 	return false;
@@ -157,6 +161,7 @@ static void adopt_mark(struct stage *stage, struct stage_mark mark)
 		stage_notify(stage, (struct stage_notice){STAGE_NOTICE_WENT_BACK, .offset = mark.offset});
 	stage_halt(stage);
 	stage->mark = mark;
+	stage->is_mark_unchecked = true;
 	stage->position = mark.offset;
 	stage->failure.is_pending = false;
 	stage->reporter.is_accepted = false;
@@ -178,9 +183,9 @@ static bool on_mark(struct stage *stage, const struct client_fact *fact)
 	struct stream_mark stored = stream_marks_take(&marks);
 	struct stage_mark mark = {stored.run, stored.number};
 
-	if (is_own_mark(stage, mark))
+	if (is_own_mark(stage, mark, stored.checksum))
 		confirm(stage, mark);
-	else if (!stage_mark_equal(mark, stage->mark))
+	else if (!stage_mark_equal(mark, stage->mark) || stored.checksum != stage->mark_checksum)
 		adopt_mark(stage, mark);
 	stage->mark_checksum = stored.checksum;
 	stage->appender.needs_mark = false;

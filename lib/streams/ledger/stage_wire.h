@@ -4,9 +4,10 @@
  * A report is the body of a replica/stream_request.h, and needs SKILL_V0_9. It may arrive late, or more than once.
  *
  *      report   [48, group, holder, label, start, start value, criteria, mode, backoff, target, revision, run, offset,
- *                activity, failed offset, status + 1, is_rejected, delay or null, error]
+ *                activity, failed offset, status + 1, is_rejected, delay or null, error, is_unchecked]
  *      answer   [verdict, revision, run, offset, attempts, wait, first, next, criteria, target]
  *
+ * `is_unchecked` is left out if it is false.
  * Only the mark in the target (STREAM_APPEND_STAGED) prevents duplicates. The lease merely saves the work of a second copy.
  */
 #ifndef LEDGER_STAGE_WIRE_H
@@ -44,6 +45,7 @@ struct stage_report { /* its bytes are borrowed */
 	uint64_t revision; /* of the last answer; 0: none */
 	/* Read from the target after that answer. If that answer accepted a mark, also that mark or a later own append. */
 	struct stage_mark mark;
+	bool is_unchecked; /* the stage has yet to compare the record before the mark with the mark's checksum */
 	enum stage_activity activity;
 	/* STAGE_HAS_FAILED. It counts only at the group's offset, so first move the mark over the records before it. */
 	uint64_t failed_offset;
@@ -51,7 +53,7 @@ struct stage_report { /* its bytes are borrowed */
 };
 
 enum stage_verdict {
-	/* With these five, the report's mark is accepted and committed. */
+	/* With these five, the report's mark is accepted. Unless it is unchecked, it is also committed. */
 	STAGE_PROCEED, /* at `offset`, unless the stage is already beyond it */
 	STAGE_PAUSED,
 	STAGE_DELAYED, /* the record at `offset` has its next attempt after `wait` */

@@ -14,6 +14,8 @@
  *          and the target then has the mark under the old name.
  *      G7  A mark of the present run proves a rollback of all hosts if it is beyond the end, or comes with a revision that the
  *          group has not reached. New records would hide that, so the group then accepts only a mark that an operator has set.
+ *      G8  An unchecked mark does not advance the position while the record before it is retained. A work queue would delete
+ *          the records that show a rollback.
  */
 #include "streams/protocol/leader.h"
 
@@ -283,6 +285,15 @@ static bool accepts_mark(const struct crew *crew, struct stage_mark mark)
 	return has_history_of(crew->producer, mark) && !may_be_renamed(crew, mark);
 }
 
+/* G8 */
+static bool awaits_check(const struct crew *crew, const struct stage_report *report)
+{
+	struct stage_mark mark = report->mark;
+
+	return report->is_unchecked && mark.run != 0 && mark.offset > crew->stage->stored.confirmed.offset &&
+		mark.offset > u64_max(position_of(crew), producer_first(crew->producer));
+}
+
 /* The report is the holder's. */
 static enum stage_verdict take_report(struct crew *crew, msec now, const struct stage_report *report)
 {
@@ -299,6 +310,8 @@ static enum stage_verdict take_report(struct crew *crew, msec now, const struct 
 		return STAGE_READ_MARK;
 	if (!accepts_mark(crew, report->mark))
 		return STAGE_FORKED;
+	if (awaits_check(crew, report))
+		return crew->account->is_on_hold ? STAGE_PAUSED : STAGE_PROCEED;
 	if (!is_confirmed)
 		confirm_mark(crew, now, report->mark);
 	crew_wake(crew, now);

@@ -15,7 +15,7 @@ enum {
 	CONFIRMED = 1 << 3,
 	EXPECTED = 1 << 4,
 	VERSION = 1 << 5,
-	EXPECTED_RUN = 1 << 6,
+	EXPECTED_HISTORY = 1 << 6,
 	RETENTION = 1 << 7,
 	TIME = 1 << 8,
 	BATCH = 1 << 9,
@@ -43,7 +43,7 @@ static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_APPEND_NUMBERED] = EXPECTED | MARK | BATCH,
 	[STREAM_SET_MARK] = MARK,
 	[STREAM_RESTORE_FORMS] = ID | BYTES,
-	[STREAM_APPEND_STAGED] = ID | EXPECTED | VERSION | EXPECTED_RUN | MARK | BATCH,
+	[STREAM_APPEND_STAGED] = ID | EXPECTED | VERSION | EXPECTED_HISTORY | MARK | BATCH,
 	[STREAM_APPEND_ONCE] = ID | OFFSET | CONFIRMED | BATCH | IDS | OMITTED,
 	[STREAM_AGE_IDS] = TERM | OFFSET | EXPECTED | VERSION,
 };
@@ -69,7 +69,7 @@ static void put_batch(struct buffer *out, const struct stream_batch *batch)
 void stream_command_encode(const struct stream_command *command, struct buffer *out)
 {
 	const uint64_t number[] = {command->term, command->offset, command->confirmed, command->expected, command->version,
-		command->expected_run};
+		command->expected_history};
 
 	ASSERT(command->kind >= STREAM_APPEND && command->kind <= STREAM_COMMAND_LAST);
 	unsigned set = fields[command->kind];
@@ -120,7 +120,7 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 	read.confirmed = set & CONFIRMED ? cbor_uint_up_to(&in, STREAM_NUMBER_MAX) : 0;
 	read.expected = set & EXPECTED ? cbor_uint(&in) : 0;
 	read.version = set & VERSION ? cbor_uint(&in) : 0;
-	read.expected_run = set & EXPECTED_RUN ? cbor_uint(&in) : 0;
+	read.expected_history = set & EXPECTED_HISTORY ? cbor_uint(&in) : 0;
 	if (set & RETENTION)
 		read.retention = stream_retention_get(&in);
 	if (set & TIME) {

@@ -64,8 +64,9 @@ enum stream_command_kind {
 	STREAM_SET_MARK, /* mark: the number 0 deletes it */
 	STREAM_RESTORE_FORMS, /* id. bytes: the form_span of the saved records, which it follows. Needs SKILL_V0_9 */
 	/*
-	 * As APPEND_NUMBERED, for a stage. The stored mark must also have `expected_run`, the new one needs a run, and the
-	 * batch may be empty. id, version: unless the version is 0, a DECLARE that precedes the records. Needs SKILL_V0_9.
+	 * As APPEND_NUMBERED, for a stage. `expected_history` must be the stream_mark_history of the stored mark. The new one
+	 * needs a run, and the batch may be empty. id, version: unless the version is 0, a DECLARE that precedes the records.
+	 * Needs SKILL_V0_9.
 	 */
 	STREAM_APPEND_STAGED,
 	/*
@@ -85,7 +86,7 @@ enum stream_command_kind {
 struct stream_command {
 	enum stream_command_kind kind;
 	struct id id;
-	uint64_t term, offset, confirmed, expected, version, expected_run;
+	uint64_t term, offset, confirmed, expected, version, expected_history;
 	struct stream_retention retention;
 	struct stream_time time;
 	struct stream_mark mark;

@@ -23,6 +23,12 @@ struct stream_mark {
 	uint64_t checksum; /* with a run: of the source's record before the number (records/resume_cursor.h); 0: none */
 };
 
+/* Differs between two marks with one number whose stages have read different records. */
+static inline uint64_t stream_mark_history(struct stream_mark mark)
+{
+	return mark.run ^ mark.checksum;
+}
+
 /* The answer to STREAM_QUERY_MARKS, which is the CBOR array [next, bytes]. */
 struct stream_marks {
 	uint64_t next; /* the stream's next offset */

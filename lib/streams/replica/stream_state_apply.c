@@ -201,7 +201,7 @@ static enum stream_result_kind append_staged(struct stream_state *state, const s
 	if (!is_valid_append(&state->summary, command) || command->mark.number <= command->expected || command->mark.run == 0 ||
 		command->version > RECORD_FORM_DELIMITED)
 		return STREAM_INVALID;
-	if (stored.number != command->expected || stored.run != command->expected_run)
+	if (stored.number != command->expected || stream_mark_history(stored) != command->expected_history)
 		return STREAM_OUT_OF_ORDER;
 	enum stream_result_kind kind = set_mark(state, command->mark);
 

@@ -212,14 +212,14 @@ static enum stream_result_kind append_staged(const struct state *state, struct s
 
 	mark.name = bytes_of(&name, sizeof name);
 	return apply(state,
-		(struct stream_command){STREAM_APPEND_STAGED, .expected = expected.number, .expected_run = expected.run,
-			.mark = mark, .batch = batch_of(0, count)})
+		(struct stream_command){STREAM_APPEND_STAGED, .expected = expected.number,
+			.expected_history = stream_mark_history(expected), .mark = mark, .batch = batch_of(0, count)})
 		.kind;
 }
 
-static void a_staged_batch_needs_the_number_and_the_run_of_its_mark(void **unused)
+static void a_staged_batch_needs_the_number_and_the_history_of_its_mark(void **unused)
 {
-	const struct stream_mark none = {}, first = {.number = 5, .run = 7}, second = {.number = 9, .run = 8};
+	const struct stream_mark none = {}, first = {.number = 5, .run = 7, .checksum = 1}, second = {.number = 9, .run = 8};
 	struct state state = started(1, STREAM_KEEP_ALL);
 
 	(void)unused;
@@ -228,7 +228,10 @@ static void a_staged_batch_needs_the_number_and_the_run_of_its_mark(void **unuse
 	struct state copy = copy_by_snapshot(&state);
 
 	assert_int_equal(append_staged(&copy, none, second, 1), STREAM_OUT_OF_ORDER);
-	assert_int_equal(append_staged(&copy, (struct stream_mark){.number = 5, .run = 8}, second, 1), STREAM_OUT_OF_ORDER);
+	assert_int_equal(append_staged(&copy, (struct stream_mark){.number = 5, .run = 8, .checksum = 1}, second, 1),
+		STREAM_OUT_OF_ORDER);
+	assert_int_equal(append_staged(&copy, (struct stream_mark){.number = 5, .run = 7, .checksum = 2}, second, 1),
+		STREAM_OUT_OF_ORDER);
 	assert_int_equal(append_staged(&copy, first, first, 1), STREAM_INVALID);
 	assert_int_equal(append_numbered(&copy, 0, 5, 6), STREAM_INVALID);
 	assert_int_equal(append_staged(&copy, first, second, 3), STREAM_APPLIED);
@@ -342,7 +345,7 @@ int main(void)
 		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
 		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
 		cmocka_unit_test(a_numbered_batch_needs_its_mark_and_room_for_its_name),
-		cmocka_unit_test(a_staged_batch_needs_the_number_and_the_run_of_its_mark),
+		cmocka_unit_test(a_staged_batch_needs_the_number_and_the_history_of_its_mark),
 		cmocka_unit_test(the_mark_of_a_stage_is_gated_and_has_a_valid_name),
 		cmocka_unit_test(a_new_retention_waits_for_the_end_of_a_restore),
 		cmocka_unit_test(a_restore_replaces_the_marks_and_hides_them_until_its_end),

@@ -2,7 +2,6 @@
 #include "client/stage/stage_input.h"
 
 #include "core/base/memory.h"
-#include "streams/protocol/source_compressed.h"
 #include "streams/records/resume_cursor.h"
 
 static struct stage_chunk *chunk_of(const struct stage_input *input, struct list *node)

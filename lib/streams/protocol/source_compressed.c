@@ -7,8 +7,6 @@
  * The blob of the plain records has the compressed form in its headroom. Any other blob of a batch either has no headroom, or
  * has the head of a message before its records.
  */
-#include "streams/protocol/source_compressed.h"
-
 #include <string.h>
 
 #include "core/base/minmax.h"

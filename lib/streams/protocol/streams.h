@@ -242,5 +242,7 @@ struct producer *streams_producer(const struct streams *streams, size_t n);     
  */
 bool streams_next_fact(struct streams *streams, struct streams_fact *fact);
 bool streams_has_fact(const struct streams *streams);
+/* All records of a CONSUMER_BATCH as in records/compression.h, valid as long as its message. Empty: they arrived plain. */
+struct bytes source_compressed_form(const struct streams_fact *batch);
 
 #endif

@@ -1,7 +1,6 @@
 /* source_compressed_test.c - a consumer that receives compressed batches. */
 #include "alone.h"
 
-#include "streams/protocol/source_compressed.h"
 #include "streams/records/compression.h"
 
 #define COUNT 500 /* records of a batch */

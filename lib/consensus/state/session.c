@@ -322,7 +322,7 @@ static bool has_commands(struct bytes rest, uint32_t count)
 enum error session_command_decode(struct bytes payload, struct session_command *out)
 {
 	struct session_command read = {0};
-	struct cbor in;
+	__attribute__((uninitialized)) struct cbor in;
 	uint64_t count;
 
 	cbor_init_array(&in, payload, 5);

@@ -167,10 +167,10 @@ static uint64_t quota_use(const struct group *group)
 
 static void set_warning(const struct participant *participant, const struct warning *warning, unsigned percent, unsigned *last)
 {
-	char text[ENTRY_NAME_MAX];
-
 	if (percent == *last)
 		return;
+	char text[ENTRY_NAME_MAX];
+
 	snprintf(text, sizeof text, "%s %u%% %s", warning->before, percent, warning->after);
 	if (warning == &quota_warning && percent > 0)
 		append_quota_advice(participant, text);

@@ -36,20 +36,26 @@ static uint64_t size_of_table(const struct job_table *table)
 uint64_t collection_size(const void *self)
 {
 	const struct collection *collection = self;
-
-	return size_of(&collection->tree) + size_of(&collection->order) + size_of(&collection->holds) +
+	uint64_t size = size_of(&collection->tree) + size_of(&collection->order) + size_of(&collection->holds) +
 		size_of(&collection->due) + size_of(&collection->by_due) + size_of(&collection->errors) +
-		size_of_table(&collection->plans) + size_of_table(&collection->done) + staging_size(collection->staging);
+		staging_size(collection->staging);
+
+	if (collection->kind == &pqueue_kind)
+		size += size_of_table(&collection->plans) + size_of_table(&collection->done);
+	return size;
 }
 
 uint64_t collection_overhead(const void *self)
 {
 	const struct collection *collection = self;
-
-	return tree_waste(&collection->tree) + tree_waste(&collection->order) + tree_waste(&collection->holds) +
+	uint64_t size = tree_waste(&collection->tree) + tree_waste(&collection->order) + tree_waste(&collection->holds) +
 		tree_waste(&collection->due) + tree_waste(&collection->by_due) + tree_waste(&collection->errors) +
-		job_table_waste(&collection->plans) + job_table_waste(&collection->done) + tree_waste(&collection->timed) +
-		size_of(&collection->timed) + size_of(&collection->suspects) + collection->waits.capacity;
+		size_of(&collection->suspects) + collection->waits.capacity;
+
+	if (collection->kind == &pqueue_kind)
+		size += job_table_waste(&collection->plans) + job_table_waste(&collection->done) +
+			tree_waste(&collection->timed) + size_of(&collection->timed);
+	return size;
 }
 
 static const struct tree_entry *replaced_by(const struct estimate *estimate, struct bytes key)

@@ -527,6 +527,7 @@ bool staging_defragment(void *self)
 	return tree_defragment(&collection->tree) || tree_defragment(&collection->order) ||
 		tree_defragment(&collection->holds) || tree_defragment(&collection->due) ||
 		tree_defragment(&collection->by_due) || tree_defragment(&collection->errors) ||
-		tree_defragment(&collection->timed) || job_table_defragment(&collection->plans) ||
-		job_table_defragment(&collection->done);
+		(collection->kind == &pqueue_kind &&
+			(tree_defragment(&collection->timed) || job_table_defragment(&collection->plans) ||
+				job_table_defragment(&collection->done)));
 }

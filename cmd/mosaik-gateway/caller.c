@@ -35,7 +35,7 @@ static void set_token(struct caller *caller, const struct token_grant *grant)
 
 static bool is_signed(const struct gateway *gateway, const struct http_exchange *exchange, const char *path)
 {
-	struct api_request route;
+	__attribute__((uninitialized)) struct api_request route;
 
 	return api_request_read_path(path, &route, &(struct api_error){0}) &&
 		api_guard_awaits_signature(&gateway->tokens, &route, caller_headers(exchange));
@@ -109,7 +109,7 @@ bool caller_confirm(struct gateway *gateway, struct http_exchange *exchange, con
 {
 	struct caller *caller = request->context;
 	const struct token_grant *signer;
-	struct api_request route;
+	__attribute__((uninitialized)) struct api_request route;
 
 	if (caller->state != CALLER_UNVERIFIED) {
 		const struct token_grant *grant = token_list_find_hash(&gateway->tokens, &caller->token);

@@ -166,7 +166,7 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 
 static bool check_token_of_verb(const struct token_grant *grant, const char *path, struct api_error *error)
 {
-	struct api_request request;
+	__attribute__((uninitialized)) struct api_request request;
 
 	if (!api_request_read_path(path, &request, error))
 		return false;
@@ -289,7 +289,7 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 	bool wants_json = api_framing_wants_json(request->path, http_request_header(exchange, "Accept"));
 	const struct caller *caller = request->context;
 	const bool is_signed = caller->state == CALLER_UNVERIFIED;
-	struct api_request parsed;
+	__attribute__((uninitialized)) struct api_request parsed;
 	struct api_error error;
 
 	if (!check_limits(gateway, request, &error) || !caller_confirm(gateway, exchange, request, &error)) {

@@ -62,7 +62,7 @@ void collector_open(struct collector *collector, struct spool *spool, struct ses
 		.from = {.kind = ORIGIN_OLDEST},
 		.label = collector->label,
 		.wants_about = true,
-		.wants_input_ends = true,
+		.forwarding = FORWARDS_RECORDS,
 		.wants_stamps = true,
 		.rejoins = true};
 	char peer[ID_SHORT_SIZE];

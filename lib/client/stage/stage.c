@@ -50,7 +50,7 @@ static void subscribe(struct stage *stage)
 		&(struct consumer_options){.record_max = STREAM_RECORD_MAX,
 			.from = {ORIGIN_RECORD, stage->input.end - stage->overlap},
 			.wants_about = true,
-			.wants_input_ends = true,
+			.forwarding = stage->options.parallel == 0 ? FORWARDS_BATCHES : FORWARDS_RECORDS,
 			.wants_stamps = true});
 }
 

@@ -69,6 +69,13 @@ struct stream_about {
 	bool is_spool;             /* the producer deletes acknowledged records from its disk */
 };
 
+/* What a consumer needs if it passes the records on to another stream. */
+enum consumer_forwarding : uint8_t {
+	FORWARDS_NOTHING,
+	FORWARDS_RECORDS, /* CONSUMER_INPUT_ENDED; needs wants_about */
+	FORWARDS_BATCHES /* also source_compressed_form, whose memory flow control does not count */
+};
+
 struct consumer_options {
 	struct id stream;
 	/*
@@ -96,7 +103,7 @@ struct consumer_options {
 	bool peeks;                        /* acknowledgements have no effect. Not with a group */
 	bool spares_spool;                 /* as `peeks`, but only at a producer whose `about` has is_spool */
 	bool wants_about;                  /* CONSUMER_SUBSCRIBED and CONSUMER_BATCH carry `about` */
-	bool wants_input_ends;             /* CONSUMER_INPUT_ENDED; needs wants_about */
+	enum consumer_forwarding forwarding;
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */

@@ -700,7 +700,7 @@ static void take_about(struct source *source, const struct stream_about *about)
 	bool has_input_ended = about->forms.done != source->about.forms.done;
 
 	source->about = *about;
-	if (has_input_ended && source->consumer->options.wants_input_ends)
+	if (has_input_ended && source->consumer->options.forwarding != FORWARDS_NOTHING)
 		source_put_fact(source, CONSUMER_INPUT_ENDED);
 }
 

@@ -4,8 +4,8 @@
  * Flow control limits only the bytes on the link. So a COMPRESSED message, and every message after it, is deferred while the
  * owner holds a full window of plain records. Deferred messages have not been received: they are lost with their link.
  *
- * The blob of the plain records has the compressed form in its headroom. Any other blob of a batch either has no headroom, or
- * has the head of a message before its records.
+ * With FORWARDS_BATCHES, the blob of the plain records has the compressed form in its headroom. Any other blob of a batch
+ * either has no headroom, or has the head of a message before its records.
  */
 #include <string.h>
 
@@ -75,7 +75,8 @@ enum error source_receive_compressed(struct source *source, msec now, const stru
 	if (!compression_is_used(message->records) || !compression_has_valid_sizes(message->records, message->count))
 		return ERROR_MALFORMED;
 	size_t size = compression_plain_size(message->records);
-	struct blob *records = blob_new(message->records.size, size);
+	struct blob *records = blob_new(source->consumer->options.forwarding == FORWARDS_BATCHES ? message->records.size : 0,
+		size);
 	struct stream_message plain = *message;
 	enum error error = ERROR_MALFORMED;
 

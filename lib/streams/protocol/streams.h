@@ -169,7 +169,7 @@ enum streams_fact_kind {
 	CONSUMER_OVERSIZED,
 	CONSUMER_DAMAGED,          /* consumer, peer, link, sequence, count: see DAMAGED */
 	CONSUMER_IGNORED,          /* consumer, peer: it is no replica of the replicated stream that is being read */
-	CONSUMER_INPUT_ENDED,      /* consumer, peer, link, about: with wants_input_ends, `about.forms.done` has changed */
+	CONSUMER_INPUT_ENDED,      /* consumer, peer, link, about: with `forwarding`, `about.forms.done` has changed */
 	CONSUMER_ENDED,            /* consumer, peer, link, verified, count, missed: the owner answers with consumer_acknowledge */
 	/*
 	 * consumer, peer, link, reason, retry_failed: no end was seen. The consumer tries again by itself, except after
@@ -242,7 +242,7 @@ struct producer *streams_producer(const struct streams *streams, size_t n);     
  */
 bool streams_next_fact(struct streams *streams, struct streams_fact *fact);
 bool streams_has_fact(const struct streams *streams);
-/* All records of a CONSUMER_BATCH as in records/compression.h, valid as long as its message. Empty: they arrived plain. */
+/* All records of a CONSUMER_BATCH as in records/compression.h, valid as long as its message. Empty: it was not kept. */
 struct bytes source_compressed_form(const struct streams_fact *batch);
 
 #endif

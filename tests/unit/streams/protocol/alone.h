@@ -17,14 +17,19 @@ struct alone {
 	msec now;
 };
 
-static inline struct alone alone_new(void)
+static inline struct alone alone_forwarding(enum consumer_forwarding forwarding)
 {
 	struct alone a = {.peer = mesh_id(7), .run = UINT64_C(1) << 63, .now = 1000};
 
 	a.streams = streams_new(&(struct streams_options){.self = mesh_id(1), .seed = 5}, a.now);
 	a.consumer = consumer_new(a.streams, a.now,
-		&(struct consumer_options){.stream = id_hash(bytes_of_text("logs")), .record_max = 1000});
+		&(struct consumer_options){.stream = id_hash(bytes_of_text("logs")), .record_max = 1000, .forwarding = forwarding});
 	return a;
+}
+
+static inline struct alone alone_new(void)
+{
+	return alone_forwarding(FORWARDS_NOTHING);
 }
 
 static inline void alone_free(struct alone *a)

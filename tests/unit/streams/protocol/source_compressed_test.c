@@ -102,7 +102,7 @@ static void a_bad_frame_ends_the_link_also_after_it_was_deferred(void **state)
 
 static void only_a_batch_that_arrived_compressed_has_that_form(void **)
 {
-	struct alone a = alone_new();
+	struct alone a = alone_forwarding(FORWARDS_BATCHES);
 
 	found(&a, false);
 	(void)send_batches(&a, run_at(&a, 0));

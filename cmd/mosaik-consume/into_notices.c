@@ -61,7 +61,8 @@ static void report_missing_mark(const struct into_program *program)
 
 	report("rolled-back", nullptr,
 		"stream '%s' was restored or recovered, and '%s' has no mark '%s'. If the source had another name, find "
-		"the old mark with %s, and give its number to %s, or the offset at which the restore ended if that is lower. If '%s' has none of the output, run %s",
+		"the old mark with %s, and give its number to %s, or the offset at which the restore ended if that is lower. "
+		"If '%s' has none of the output, run %s",
 		source, target, program->mark_name, ADVICE("mosaik stream marks %s", target),
 		ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name), target,
 		ADVICE("mosaik stream delete-group %s %s", source, program->settings->as));

@@ -69,6 +69,14 @@ continues_sample() {
 	continues_sample
 }
 
+@test "a stage continues from a stored mark with a checksum" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-2.tar.gz"
+	use_sample_network stored
+	serve in all
+	serve out all
+	continues_sample
+}
+
 @test "a stage continues after a restore of both streams" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-1.tar.gz" stage.mosaik
 	use_sample_network stored

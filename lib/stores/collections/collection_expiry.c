@@ -406,12 +406,6 @@ static bool propose_elapsed(struct collection *self, msec now, struct buffer *co
 
 /* ---- leases ---- */
 
-/* Returns a tree with the keys of all leases that can expire. */
-static const struct tree *timed_keys(const struct collection *self)
-{
-	return self->shape.kind == COLLECTION_PQUEUE ? &self->timed : &self->holds;
-}
-
 /* Returns whether a shared lease of this key has expired. The next call continues after that holder. */
 static bool next_shared_expired(struct hold_clock *clock, msec now, const struct tree_entry *entry, struct lease *lease)
 {
@@ -436,8 +430,8 @@ static bool next_expired(struct collection *self, msec now, struct bytes *key, s
 
 	if (!lease_expiry->is_scanning && now > lease_expiry->scan_at + PAUSE_MIN)
 		lease_expiry_reset(lease_expiry);
-	while (lease_expiry_scan(lease_expiry, now) && lease_expiry->at < tree_count(timed_keys(self))) {
-		const struct tree_entry *entry = tree_at(timed_keys(self), lease_expiry->at);
+	while (lease_expiry_scan(lease_expiry, now) && lease_expiry->at < tree_count(hold_timed_keys(self))) {
+		const struct tree_entry *entry = tree_at(hold_timed_keys(self), lease_expiry->at);
 
 		*key = tree_entry_key(entry);
 		if (next_shared_expired(&self->clock, now, entry, lease))
@@ -462,7 +456,7 @@ bool hold_due(void *self, msec now, struct buffer *command)
 
 	if (propose_elapsed(collection, now, command) || outcome_due(collection, now, command))
 		return true;
-	if (timed_keys(collection)->root == NULL || !next_expired(collection, now, &key, &lease))
+	if (hold_timed_keys(collection)->root == NULL || !next_expired(collection, now, &key, &lease))
 		return false;
 	lease_release(command, key, &lease);
 	return true;
@@ -471,7 +465,7 @@ bool hold_due(void *self, msec now, struct buffer *command)
 msec hold_due_at(const void *self)
 {
 	const struct collection *collection = self;
-	msec at = msec_min(timed_keys(collection)->root != NULL ? collection->clock.silence.scan_at : MSEC_NEVER,
+	msec at = msec_min(hold_timed_keys(collection)->root != NULL ? collection->clock.silence.scan_at : MSEC_NEVER,
 		outcome_due_at(collection));
 
 	return collection->due.root != NULL ? msec_min(at, pass_at(collection)) : at;

@@ -90,7 +90,7 @@ struct collection {
 	struct tree order;           /* pqueue: by priority, then key, without those that are held; others: empty */
 	struct tree holds;           /* key to struct hold: see lease.c; mostly empty */
 	struct hold_counts held;     /* pqueue: derived from `holds` */
-	struct tree timed;           /* pqueue: the keys in `holds` that are ACTIVE or in BACKOFF, and so can expire */
+	struct tree timed;           /* pqueue: the keys in `holds` that can expire, or empty; see hold_timed_keys */
 	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
@@ -302,6 +302,7 @@ struct bytes hold_for_backup(struct bytes packed, struct buffer *storage);
 bool hold_has_shared_runs(struct bytes packed);
 void hold_set(struct collection *self, struct bytes key, const struct lease *hold);
 void hold_remove(struct collection *self, struct bytes key);
+const struct tree *hold_timed_keys(const struct collection *self); /* of all leases that can expire; values are unspecified */
 void hold_forget(struct collection *self, struct bytes key);                /* its time to live as well */
 /* pqueue: revokes the claim on a job that is being changed or removed. Returns false if the job has no claim. */
 bool hold_revoke(struct collection *self, struct bytes key);

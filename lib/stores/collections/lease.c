@@ -232,18 +232,42 @@ bool hold_find(const struct collection *self, struct bytes key, struct lease *ou
 	return entry != NULL && hold_unpack(tree_entry_value(entry), out);
 }
 
+#define UNINDEXED_MAX 4096 /* holds; limits the pause in which a queue builds `timed` */
+
 static bool can_expire(uint8_t tag)
 {
 	return tag != LEASE_FAILED && tag != LEASE_QUEUED;
 }
 
-/* Updates what a queue derives from `holds`. before, after: the key's value there, or empty. */
+/* A queue uses `timed` from its first hold that cannot expire, or from UNINDEXED_MAX holds, until it has no hold. */
+static bool has_index(const struct collection *self)
+{
+	return self->held.of_tag[LEASE_FAILED] + self->held.of_tag[LEASE_QUEUED] > 0 || tree_count(&self->timed) > 0;
+}
+
+const struct tree *hold_timed_keys(const struct collection *self)
+{
+	return self->shape.kind == COLLECTION_PQUEUE && has_index(self) ? &self->timed : &self->holds;
+}
+
+static void build_index(struct collection *self)
+{
+	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+
+	for (const struct tree_entry *entry; (entry = tree_next(&cursor)) != NULL;)
+		if (can_expire(tree_entry_value(entry).data[0]))
+			tree_entry_drop(tree_put(&self->timed, tree_entry_key(entry), bytes_of(NULL, 0)));
+}
+
+/* Updates what a queue derives from `holds`, which has changed. before, after: the key's value there, or empty. */
 static void index_hold(struct collection *self, struct bytes key, struct bytes before, struct bytes after)
 {
 	bool was_timed = before.size > 0 && can_expire(before.data[0]), is_timed = after.size > 0 && can_expire(after.data[0]);
 
 	if (self->shape.kind != COLLECTION_PQUEUE)
 		return;
+	bool had_index = has_index(self);
+
 	if (before.size > 0) {
 		self->held.of_tag[before.data[0]]--;
 		self->held.retrying -= before.data[0] == LEASE_QUEUED && expiry_has(self, key);
@@ -252,8 +276,10 @@ static void index_hold(struct collection *self, struct bytes key, struct bytes b
 		self->held.of_tag[after.data[0]]++;
 		self->held.retrying += after.data[0] == LEASE_QUEUED && expiry_has(self, key);
 	}
-	if (was_timed != is_timed)
+	if (had_index && was_timed != is_timed)
 		tree_entry_drop(is_timed ? tree_put(&self->timed, key, bytes_of(NULL, 0)) : tree_remove(&self->timed, key));
+	else if (!had_index && (has_index(self) || tree_count(&self->holds) >= UNINDEXED_MAX))
+		build_index(self);
 }
 
 /* old: the entry that has left `holds`, or NULL; it is dropped. */
@@ -345,8 +371,8 @@ enum error hold_restore(struct collection *self, struct bytes key, struct bytes 
 		return ERROR_MALFORMED;
 	if (count > 0 && bytes_compare(tree_entry_key(tree_at(&self->holds, count - 1)), key) >= 0)
 		return ERROR_MALFORMED;
-	index_hold(self, key, bytes_of(NULL, 0), packed);
 	tree_insert_at(&self->holds, count, key, packed);
+	index_hold(self, key, bytes_of(NULL, 0), packed);
 	return OK;
 }
 
@@ -369,9 +395,9 @@ uint64_t hold_check(const struct collection *self)
 
 		held.of_tag[tag]++;
 		held.retrying += tag == LEASE_QUEUED && expiry_has(self, tree_entry_key(entry));
-		ASSERT(can_expire(tag) == (tree_get(&self->timed, tree_entry_key(entry)) != NULL));
+		ASSERT(can_expire(tag) == (tree_get(hold_timed_keys(self), tree_entry_key(entry)) != NULL));
 	}
-	ASSERT(tree_count(&self->timed) == pqueue_running(self) + held.of_tag[LEASE_BACKOFF]);
+	ASSERT(tree_count(hold_timed_keys(self)) == pqueue_running(self) + held.of_tag[LEASE_BACKOFF]);
 	ASSERT(memcmp(&held, &self->held, sizeof held) == 0);
 	for (cursor = tree_seek(&self->due, 0); self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL;)
 		out += !hold_find(self, tree_entry_key(entry), &lease) || lease.state == LEASE_QUEUED;

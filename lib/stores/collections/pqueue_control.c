@@ -384,7 +384,7 @@ void control_query_pause(const struct collection *self, struct cbor *in, struct 
 static uint64_t count_running(const struct collection *self)
 {
 	uint64_t revoked = self->held.of_tag[HOLD_TAG_REVOKED], count = pqueue_running(self);
-	struct tree_cursor cursor = tree_seek(&self->timed, 0);
+	struct tree_cursor cursor = tree_seek(hold_timed_keys(self), 0);
 
 	for (const struct tree_entry *entry; revoked > 0 && (entry = tree_next(&cursor)) != NULL;) {
 		if (tree_entry_value(tree_get(&self->holds, tree_entry_key(entry))).data[0] != HOLD_TAG_REVOKED)

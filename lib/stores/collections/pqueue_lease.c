@@ -824,7 +824,7 @@ void pqueue_query_delayed(const struct collection *self, struct cbor *in, struct
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
 	struct id holder = cbor_id(in);
-	struct tree_cursor cursor = tree_seek(&self->timed, 0);
+	struct tree_cursor cursor = tree_seek(hold_timed_keys(self), 0);
 	const struct retry_policy policy = control_policy(self, control_own_policy(self));
 	struct result result = {.outcome = OUTCOME_NOTHING};
 	const struct tree_entry *entry;

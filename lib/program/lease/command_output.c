@@ -46,7 +46,7 @@ static void store(struct command_output *self, const uint8_t *chunk, size_t size
 
 void command_output_turn(struct command_output *self)
 {
-	uint8_t chunk[CHUNK_SIZE];
+	__attribute__((uninitialized)) uint8_t chunk[CHUNK_SIZE];
 
 	if (!self)
 		return;
@@ -77,7 +77,7 @@ bool command_output_has_overflowed(const struct command_output *self)
 /* It bypasses input_read, which can defer a read to the next turn. */
 static void drain(struct command_output *self)
 {
-	uint8_t chunk[CHUNK_SIZE];
+	__attribute__((uninitialized)) uint8_t chunk[CHUNK_SIZE];
 	ssize_t size;
 
 	while ((size = read(self->source, chunk, sizeof chunk)) > 0)

@@ -63,7 +63,7 @@ static void pass_on(struct error_tail *self, int timeout)
 /* It bypasses input_read, which can defer a read to the next turn. */
 static void drain(struct error_tail *self)
 {
-	uint8_t chunk[CHUNK_SIZE];
+	__attribute__((uninitialized)) uint8_t chunk[CHUNK_SIZE];
 	ssize_t size = read(self->ends[0], chunk, sizeof chunk);
 
 	if (size > 0)
@@ -107,7 +107,7 @@ const int *error_tail_descriptor(const struct error_tail *self)
 
 void error_tail_turn(struct error_tail *self)
 {
-	uint8_t chunk[CHUNK_SIZE];
+	__attribute__((uninitialized)) uint8_t chunk[CHUNK_SIZE];
 
 	if (self == NULL)
 		return;

@@ -397,7 +397,8 @@ uint64_t hold_check(const struct collection *self)
 		held.retrying += tag == LEASE_QUEUED && expiry_has(self, tree_entry_key(entry));
 		ASSERT(can_expire(tag) == (tree_get(hold_timed_keys(self), tree_entry_key(entry)) != NULL));
 	}
-	ASSERT(tree_count(hold_timed_keys(self)) == pqueue_running(self) + held.of_tag[LEASE_BACKOFF]);
+	if (self->shape.kind == COLLECTION_PQUEUE)
+		ASSERT(tree_count(hold_timed_keys(self)) == pqueue_running(self) + held.of_tag[LEASE_BACKOFF]);
 	ASSERT(memcmp(&held, &self->held, sizeof held) == 0);
 	for (cursor = tree_seek(&self->due, 0); self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL;)
 		out += !hold_find(self, tree_entry_key(entry), &lease) || lease.state == LEASE_QUEUED;

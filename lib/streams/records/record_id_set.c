@@ -1,8 +1,13 @@
 /* record_id_set.c - see record_id_set.h. A link is a position plus 1, and is live while it is above set->first. */
 #include "streams/records/record_id_set.h"
 
+#include "core/base/minmax.h"
+
 #define PAGE_IDS 1024
 #define SEGMENT_CHAINS 1024
+#define PREFETCH_CHAINS 32768 /* a smaller set fits in the CPU's cache */
+#define PREFETCH_IDS 32 /* ids whose chains are loaded together */
+#define PREFETCH_DEPTH 3 /* links of each chain; few chains are longer */
 
 struct id_entry {
 	struct record_id id;
@@ -50,7 +55,7 @@ static uint64_t power_of_two_within(uint64_t number)
 	return UINT64_C(1) << (63 - __builtin_clzll(number));
 }
 
-static uint64_t *head_of(const struct record_id_set *set, struct record_id id)
+static inline uint64_t *head_of(const struct record_id_set *set, struct record_id id)
 {
 	uint64_t half = power_of_two_within(set->chains), chain = bytes_get_be64(id.byte) & (2 * half - 1);
 
@@ -101,6 +106,41 @@ static void add_chain(struct record_id_set *set)
 		*(uint64_t **)queue_put(&set->heads, sizeof(uint64_t *)) = memory_new(SEGMENT_CHAINS * sizeof(uint64_t));
 	if (added > 0)
 		split(set, head_at(set, added - power_of_two_within(added)));
+}
+
+/*
+ * Loads the chains that adding these ids will search or split. In a large set each link is a cache miss, so the chains are
+ * followed side by side, which lets the misses overlap.
+ */
+static void prefetch_chains(const struct record_id_set *set, struct bytes list, size_t first, size_t end)
+{
+	const uint64_t *head[2 * PREFETCH_IDS];
+	uint64_t link[2 * PREFETCH_IDS];
+	size_t count = 0;
+
+	for (size_t n = first; n < end; n++) {
+		uint64_t added = set->chains + n - first;
+
+		head[count] = head_of(set, record_id_at(list, n));
+		__builtin_prefetch(head[count++]);
+		if (record_id_set_count(set) >= set->chains)
+			head[count++] = head_at(set, added - power_of_two_within(added));
+	}
+	for (int depth = 0; depth < PREFETCH_DEPTH; depth++) {
+		size_t live = 0;
+
+		for (size_t i = 0; i < count; i++) {
+			link[live] = depth > 0 ? next_link(set, link[i]) : *head[i];
+			live += link[live] > set->first;
+		}
+		count = live;
+		for (size_t i = 0; i < count; i++) {
+			const struct id_entry *entry = entry_at(set, link[i] - 1);
+
+			__builtin_prefetch(&entry->id);
+			__builtin_prefetch(&entry->distance);
+		}
+	}
 }
 
 /* ---- the set ---- */
@@ -161,9 +201,14 @@ bool record_id_set_add(struct record_id_set *set, struct record_id id)
 
 void record_id_set_add_all(struct record_id_set *set, struct bytes list, struct buffer *known)
 {
-	for (size_t n = 0; n < list.size / RECORD_ID_SIZE; n++)
+	size_t count = list.size / RECORD_ID_SIZE;
+
+	for (size_t n = 0; n < count; n++) {
+		if (n % PREFETCH_IDS == 0 && set->chains >= PREFETCH_CHAINS)
+			prefetch_chains(set, list, n, u64_min(n + PREFETCH_IDS, count));
 		if (!record_id_set_add(set, record_id_at(list, n)))
 			record_mask_set(known, n);
+	}
 }
 
 void record_id_set_drop_oldest(struct record_id_set *set, size_t count)

@@ -8,7 +8,8 @@ teardown() { leave; teardown_network; }
 page=$BATS_TEST_DIRNAME/../../man/mosaik-gateway.1
 
 @test "DESCRIPTION with curl" {
-	sed "s/mosaik bootstrap -q/& -b $(free_address)/" "$page" >page.1
+	use_own_config
+	sed "s/mosaik bootstrap --detach/& -b $(free_address)/" "$page" >page.1
 	try page.1 DESCRIPTION
 	eventually is_ready '$'
 	run -1 grep -a '"error"' here.screen

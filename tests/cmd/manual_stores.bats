@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Types the examples of mosaik-store(1), the six store pages and mosaik-group(1).
+# Types the examples of mosaik-store(1), the pages of each kind and mosaik-group(1).
 load helper
 load collections
 load typist
@@ -40,6 +40,7 @@ setup() {
 }
 
 @test "mosaik-store(1)" {
+	use_own_config
 	try_blocks mosaik-store.1 "item !~ /$conflict_items|$retire_items/"
 }
 
@@ -51,7 +52,7 @@ setup() {
 }
 
 @test "mosaik-stream(1)" {
-	share_terminal
+	use_own_config
 	try_blocks mosaik-stream.1 1
 }
 

@@ -48,6 +48,9 @@ catalog_examples() {
 	printf '#!/bin/sh\nexec tail -f /dev/null\n' >here/server
 	chmod +x here/server
 	catalog_examples >catalog.1
+	# shellcheck disable=SC2034  # used by typist.bash
+	declare -gA keys shell screen entered since last
+	type_line '$' 'export MOSAIK_NETWORK=demo'
 	try catalog.1 DESCRIPTION
 	try catalog.1
 }
@@ -64,5 +67,6 @@ catalog_examples() {
 }
 
 @test "mosaik-consume(1)" {
+	use_own_config
 	try "$man/mosaik-consume.1" DESCRIPTION
 }

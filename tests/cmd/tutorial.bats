@@ -13,15 +13,11 @@ readme=$BATS_TEST_DIRNAME/../../README.md
 squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 
 @test "README.md: every command succeeds in two shells, and the data survives a restart" {
-	# shellcheck disable=SC2034  # used by typist.bash
-	declare -gA keys shell screen entered since last
-	use_own_config
-	# The daemon has its default port, on an address of this test.
-	MOSAIK_BOOTSTRAP_BIND=$host_a:6677 type_line '$' "set -o pipefail; trap 'echo error[status]' ERR"
-	# shellcheck disable=SC2016
-	type_line '$' 'ssh() { HOME=${HOME%/*}/$1 XDG_STATE_HOME= MOSAIK_RUNTIME_DIR=$PWD/$1.run MOSAIK_NAME=$1 MOSAIK_BOOTSTRAP_BIND= "${@:2}"; }'
+	sit_as_new_user
+	type_line '$' "set -o pipefail; trap 'echo error[status]' ERR"
 	try "$readme"
 	[ "${#shell[@]}" = 2 ]
+	run -1 grep -a 'mosaik-group: warning' here.screen
 	cmp here/photos/cat.jpg b/photos/cat.jpg
 	cat >restart.md <<-'END'
 		# Restart
@@ -37,8 +33,14 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 }
 
 @test "mosaik-pool(7)" {
+	sit_as_new_user
 	try "$man/mosaik-pool.7.md"
 	eventually is_ready '$'
+}
+
+@test "README.md: the first example comes within 150 words" {
+	[ "$(sed '/^```/,$d' "$readme" | wc -w)" -le 150 ]
+	[ "$(grep -m 1 '^```' "$readme")" = '```console' ]
 }
 
 @test "mosaik(1)" {
@@ -51,10 +53,7 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 }
 
 @test "mosaik-tutorial(7)" {
-	# shellcheck disable=SC2034  # used by typist.bash
-	declare -gA keys shell screen entered since last
-	use_own_config
-	MOSAIK_BOOTSTRAP_BIND=$host_a:6677 type_line '$' true
+	sit_as_new_user
 	try "$man/mosaik-tutorial.7.md"
 	eventually is_ready '$'
 }

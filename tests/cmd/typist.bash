@@ -97,6 +97,16 @@ type_line() {
 	printf '%s\n' "$2" >&"${keys[$1]}"
 }
 
+# sit_as_new_user: opens the terminal `$` without a network. Its daemon has the default port, on an address of this test.
+# There, `ssh HOST COMMAND...` runs the command in the home of that host.
+sit_as_new_user() {
+	declare -gA keys shell screen entered since last
+	use_own_config
+	# shellcheck disable=SC2016
+	MOSAIK_BOOTSTRAP_BIND=$host_a:6677 type_line '$' \
+		'ssh() { HOME=${HOME%/*}/$1 XDG_STATE_HOME= MOSAIK_RUNTIME_DIR=$PWD/$1.run MOSAIK_NAME=$1 MOSAIK_BOOTSTRAP_BIND= "${@:2}"; }'
+}
+
 is_settled() { wants_more "$1" || appears "$1" "$2"; }
 
 # try PAGE [HEADING]: types its examples, and fails where one does something else than the page says

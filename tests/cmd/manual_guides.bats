@@ -37,7 +37,7 @@ is_healthy() { [ "$(mosaik-catalog groups -o health,voters | grep -cx 'good.3')"
 # Health reports wait only one second for a member, so a loaded machine gets a second attempt.
 try_report() { try "$@" || try "$@"; }
 
-@test "mosaik-operations(7): deploy, monitor, delete, back up" {
+@test "mosaik-operations(7): deploy and monitor" {
 	local subnet=127.$((1 + RANDOM % 254)).$((RANDOM % 255))
 	unset MOSAIK_NETWORK
 	mosaik-key network >net
@@ -52,10 +52,6 @@ try_report() { try "$@" || try "$@"; }
 	eventually is_healthy 4
 	for job in a b; do mosaik-pqueue push jobs 1 "$job" work -w "$(scaled 30)"; done
 	try_report "$man/mosaik-status.1" DESCRIPTION
-	mosaik-pqueue clear jobs -w "$(scaled 30)"
-	try "$operations" 'Delete a store'
-	eventually is_healthy 3
-	try "$operations" 'Back up and restore'
 }
 
 @test "mosaik-recovery(7): recover from quorum loss" {

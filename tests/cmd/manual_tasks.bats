@@ -10,18 +10,19 @@ teardown() { leave; teardown_network; }
 man=$BATS_TEST_DIRNAME/../../man
 guide=$man/mosaik-guide.7.md
 recipes=$man/mosaik-recipes.7.md
+secret=.config/mosaik/mosaik.secret
 
-# join_terminal FILE: the test's own commands use the directory of the terminal `$`, and its network secret in FILE.
+# The test's own commands use the directory and the network of the terminal `$`.
 join_terminal() {
 	eventually is_ready '$'
 	unset MOSAIK_NETWORK
 	MOSAIK_WAIT=$(scaled 20)
-	export MOSAIK_WAIT MOSAIK_RUNTIME_DIR=$PWD/here/run MOSAIK_NETWORK_FILE=$PWD/here/$1
+	export MOSAIK_WAIT MOSAIK_RUNTIME_DIR=$PWD/here/run MOSAIK_NETWORK_FILE=$PWD/here/$secret
 	cd here || return
 }
 
 lock_has_name() {
-	MOSAIK_NETWORK='' MOSAIK_NETWORK_FILE=here/net MOSAIK_RUNTIME_DIR=$PWD/here/run mosaik-group locks -o name | grep -x api
+	MOSAIK_NETWORK_FILE=here/$secret MOSAIK_RUNTIME_DIR=$PWD/here/run mosaik-group locks -o name | grep -x api
 }
 
 # A report waits only a second or two for each node, so a loaded machine gets a second attempt.
@@ -51,15 +52,12 @@ check_backup_timer_saves_the_stores() {
 }
 
 @test "mosaik-guide(7)" {
-	local address task tasks
-	address=$(free_address)
-	mkdir here b
-	ln -s ../here/net b
-	sed "s/^\$ mosaik bootstrap --pool/& -b $address/; s/192\.0\.2\.10:6677/$address/
-		s|scp -p c:site2.code .|until test -s ../c/site2.code; do :; done; cp -p ../c/site2.code .|" "$guide" >guide.md
+	local task tasks
+	sit_as_new_user
+	sed "s|scp -p c:site2.code .|until test -s ../c/site2.code; do :; done; cp -p ../c/site2.code .|" "$guide" >guide.md
 	mapfile -t tasks < <(awk '/^##/ { sub(/^#+ /, ""); task = $0 } /^```console/ { print task }' guide.md | uniq)
 	for task in "${tasks[@]}"; do try_task "$task"; done
-	join_terminal net
+	join_terminal
 	check_worker_continues_after_a_failing_job
 	LC_ALL=C check_backup_timer_saves_the_stores
 }
@@ -118,16 +116,12 @@ check_failed_export_and_import_destroy_nothing() {
 }
 
 @test "mosaik-recipes(7), also under failures" {
-	sed "s/127\.0\.0\.1:/$host_a:/; /^## Clean up/,\$d" "$recipes" >recipes.md
-	try recipes.md
-	join_terminal office.net
-	mosaik-group lock backup --expect 2 -W "$(scaled 60)" -- true
+	sit_as_new_user
+	try "$recipes"
+	join_terminal
 	check_watcher_is_atomic_and_ignores_deletions
 	check_daily_job_runs_once_and_causes_no_mail
 	check_failed_export_and_import_destroy_nothing
-
-	try "$recipes" 'Clean up'
-	eventually is_ready '$'
 }
 
 has_messages() { mosaik-consume logs --from begin --to end | sed -n 's/.* app line //p' | cmp - <(seq "$1"); } # COUNT

@@ -11,7 +11,7 @@ static const struct option_row rows[] = {
 	{'T', "types", OPTION_TEXT, FIELD(types, const char *), "TYPES", "MOSAIK_TYPES",
 		"set the types: bytes str u64 i64 f64 bool json"},
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY",
-		"read the store key from FILE (mosaik-key gen)"},
+		"read the store key from FILE (mosaik key gen)"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "in-memory", OPTION_FLAG, FIELD(vote.in_memory, bool), NULL, "MOSAIK_IN_MEMORY",
 		"keep the store only in memory; --data wins"},

@@ -331,7 +331,7 @@ static const char *const examples[] = {
 	"mosaik consume CODE >copy",
 	"# Read a replicated stream; the group billing resumes where it stopped:",
 	"mosaik stream create orders",
-	"seq 3 | mosaik produce -R orders",
+	"seq 3 | mosaik produce --replicated orders",
 	"mosaik consume --from begin --to end orders",
 	"mosaik consume --as billing -c 3 orders -- cat",
 	"# Transform it exactly once; the command reads many records at a time:",

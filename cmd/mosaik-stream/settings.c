@@ -36,7 +36,7 @@ static const struct option_row rows[] = {
 	{0, "from", OPTION_TEXT, FIELD(from, const char *), "WHERE", NULL, "start at this position; dump takes only an offset"},
 	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", NULL, "select records that start with TEXT"},
 	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL,
-		"select JSON records, as mosaik-consume does"},
+		"select JSON records, as mosaik consume does"},
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "keep order by FIELD"},
 	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "run all records in order"},
 	{0, "into", OPTION_TEXT, FIELD(into, const char *), "TARGET", NULL, "create the group of a stage into TARGET"},
@@ -123,7 +123,7 @@ static const struct option_modes modes[] = {
 
 static const char *const examples[] = {
 	"mosaik stream create orders",
-	"echo hello | mosaik produce -R orders",
+	"echo hello | mosaik produce --replicated orders",
 	"mosaik consume --last 10 orders",
 	"mosaik stream edit orders --keep 7d",
 	NULL,

@@ -26,6 +26,23 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	[[ $output == *"absent is missing;"* ]]
 }
 
+@test "cmd/package/gcc needs micromamba, and replaces no other compiler" {
+	local script=$BATS_TEST_DIRNAME/../../cmd/package/gcc command
+	mkdir -p path prefix/bin
+	ln -s "$(command -v realpath)" "$(command -v uname)" "$(command -v grep)" path
+	run -69 env PATH="$PWD/path" "$script" prefix
+	[[ $output == *'micromamba is missing'*clang-22* ]]
+	ln -s "$(type -P false)" path/micromamba
+	for command in gcc cc; do
+		echo other >"prefix/bin/$command"
+		run -73 env PATH="$PWD/path" "$script" prefix
+		[ "$(cat prefix/bin/*)" = other ]
+		rm "prefix/bin/$command"
+	done
+	run -1 env PATH="$PWD/path" "$script" prefix
+	[ "$(ls prefix/bin)" = '' ]
+}
+
 @test "the build names a library that is too old" {
 	module libuv 1.9.0
 	run -2 plan PKG_CONFIG_PATH="$PWD"
@@ -81,7 +98,7 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	staged install
 	for kind in map set vec cell once pqueue; do
 		[ "usr/bin/mosaik-$kind" -ef usr/bin/mosaik-map ]
-		[[ $(usr/bin/mosaik "$kind" -h) == "usage: mosaik-$kind "* ]]
+		[[ $(usr/bin/mosaik "$kind" -h) == "usage: mosaik $kind "* ]]
 	done
 	[ usr/share/man/man7/mosaik-collections.7 -ef usr/share/man/man7/mosaik-guide.7 ]
 	find usr -type f -executable -exec readelf -SW {} + >sections
@@ -176,17 +193,17 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	for program in backup node stream; do
 		copy_programs "mosaik-$program"
 		mv "bin/mosaik-$program" bin/copy
-		[[ $(bin/copy -h) == "usage: mosaik-$program "* ]]
+		[[ $(bin/copy -h) == "usage: mosaik $program "* ]]
 	done
 }
 
 @test "a collection program runs through any symbolic link, and as a copy whose name contains its own" {
 	ln -s "$MOSAIK_BIN/mosaik-pqueue" queue
-	[[ $(./queue -h) == "usage: mosaik-pqueue "* ]]
+	[[ $(./queue -h) == "usage: mosaik pqueue "* ]]
 	copy_programs mosaik-set
 	cd bin
 	mv mosaik-set mosaik-set.old
-	[[ $(./mosaik-set.old -h) == "usage: mosaik-set "* ]]
+	[[ $(./mosaik-set.old -h) == "usage: mosaik set "* ]]
 	mv mosaik-set.old members
 	run -64 ./members -h
 	[[ $output == *"the name of this file must contain mosaik-map, "* ]]

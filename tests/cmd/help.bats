@@ -15,7 +15,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 		for verb in $(verbs_of "$program"); do
 			page=$("$program" "$verb" --help)
 			echo "$page"
-			[[ $page == "usage: $program "[a-z]*" [options]"* ]]
+			[[ $page == "usage: ${program/-/ } "[a-z]*" [options]"* ]]
 			awk 'length > 80 || /^  -/ && !/^  -.*  +[a-z]/ && !/^  -.{25,} [a-z]/ { exit 1 }' <<<"$page"
 			[[ $page == *"'$verb' is a synonym"* ]] || sed -n 2p <<<"$page" >>texts
 			"$program" "$verb" --list-options >"options.$program.$verb"
@@ -36,7 +36,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 @test "all ways to ask for the help of a verb agree, and need no network" {
 	unset MOSAIK_NETWORK
 	run -0 mosaik map put -h
-	[[ ${lines[0]} == "usage: mosaik-map put "* && $output == *"--ttl DUR "* && $output != *--expect* ]]
+	[[ ${lines[0]} == "usage: mosaik map put "* && $output == *"--ttl DUR "* && $output != *--expect* ]]
 	[ "$(mosaik help map put)" = "$output" ]
 	[ "$(mosaik-map help put)" = "$output" ]
 	[ "$(mosaik-map -h put)" = "$output" ]

@@ -31,6 +31,14 @@ setup_file() {
 	done
 }
 
+@test "-h and the examples of the manual spell each command in one way" {
+	local top=$BATS_TEST_DIRNAME/../.. other='(^|[$|(&;:] ?|^ +)mosaik-[a-z]+ [-a-z[A-Z]|mosaik produce [^|]*-R\b'
+	run -1 grep -E "$other" "$pages"
+	sed -n '/^ *```[a-z]/,/^ *```$/p' "$top"/{README.md,cmd/mosaik-group/README.md,man/*.md} >examples
+	sed -n '/^\.Bd -literal/,/^\.Ed/p' "$top"/man/*.1 >>examples
+	run -1 grep -E "$other" examples
+}
+
 # The other host has a home directory of its own.
 ssh() { mkdir -p "$1" && HOME=$PWD/$1 MOSAIK_RUNTIME_DIR=$PWD/$1/run MOSAIK_NAME=$1 "${@:2}"; }
 
@@ -61,7 +69,7 @@ paste_line() { # LINE
 	start_guest guest
 	unset MOSAIK_IN_MEMORY XDG_CONFIG_HOME XDG_STATE_HOME
 	export HOME=$PWD
-	mapfile -t lines < <(awk '/^usage:/ { is_example = $3 !~ /^[a-z]/; next }
+	mapfile -t lines < <(awk '/^usage:/ { is_example = $4 !~ /^[a-z]/; next }
 		/^$/ { is_example = 0 }
 		(sub(/^  Example: /, "") || is_example && sub(/^  /, "")) && !/^#/ && !seen[$0]++' "$pages")
 	[[ ${lines[0]} == 'mosaik bootstrap --detach' && ${#lines[@]} -gt 50 ]]

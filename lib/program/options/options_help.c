@@ -170,9 +170,20 @@ static void print_subcommands(const struct command *command, const char *everyda
 		printf("\n");
 }
 
+/* Prints the name as the examples spell it, such as "mosaik map" for the program mosaik-map. */
+static void print_command(const struct command *command)
+{
+	if (strncmp(command->name, PROGRAM_PREFIX, strlen(PROGRAM_PREFIX)) == 0)
+		printf("mosaik %s", command->name + strlen(PROGRAM_PREFIX));
+	else
+		printf("%s", command->name);
+}
+
 static void print_program(const struct command *command, enum help_length length)
 {
-	printf("usage: %s %s\n", command->name, command->usage);
+	printf("usage: ");
+	print_command(command);
+	printf(" %s\n", command->usage);
 	for (size_t i = 0; command->examples && command->examples[i]; i++)
 		printf("  %s\n", command->examples[i]);
 	if (command->subcommands)
@@ -183,7 +194,9 @@ static void print_verb(const struct command *command, const struct subcommand *v
 {
 	const char *synonym = options_synonym_of(command, verb);
 
-	printf("usage: %s %s [options]%s%s\n  ", command->name, verb->name, *verb->operands ? " " : "", verb->operands);
+	printf("usage: ");
+	print_command(command);
+	printf(" %s [options]%s%s\n  ", verb->name, *verb->operands ? " " : "", verb->operands);
 	print_lines(verb->page ? verb->page : verb->help, 2);
 	if (synonym)
 		printf("  '%s' is a synonym.\n", synonym);
@@ -200,7 +213,9 @@ void options_print_help(const struct command *command, const struct option_rows 
 	else
 		print_program(command, length);
 	if (command->subcommands && !verb && command->name[program] == '\0') {
-		printf("\nSee '%s SUBCOMMAND -h' for options, and 'man %s'.\n", command->name, command->name);
+		printf("\nSee '");
+		print_command(command);
+		printf(" SUBCOMMAND -h' for options, and 'man %s'.\n", command->name);
 		return;
 	}
 	if (length == HELP_SHORT) {

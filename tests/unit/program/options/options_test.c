@@ -570,9 +570,9 @@ static void test_help(void **state)
 	(void)state;
 	assert_int_equal(ending.status, 0);
 	assert_string_equal(ending.err, "");
-	assert_int_equal(strncmp(ending.out, "usage: mosaik-test [options] THING\n  mosaik-test -n x y\n", 56), 0);
+	assert_int_equal(strncmp(ending.out, "usage: mosaik test [options] THING\n  mosaik-test -n x y\n", 56), 0);
 	assert_non_null(strstr(ending.out, "\n  peers [PEER]  list\n  streams       list\n"));
-	assert_non_null(strstr(ending.out, "\nSee 'mosaik-test SUBCOMMAND -h' for options, and 'man mosaik-test'.\n"));
+	assert_non_null(strstr(ending.out, "\nSee 'mosaik test SUBCOMMAND -h' for options, and 'man mosaik-test'.\n"));
 	assert_string_equal(run(&plain, "--help").out, ending.out);
 	ending = run(&plain, "peers -h");
 	assert_non_null(strstr(ending.out, "\nOptions:\n  -c, --count N "));

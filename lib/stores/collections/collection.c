@@ -248,7 +248,7 @@ void call_clear(struct call *call)
 	tree_clear(&call->self->errors);
 	job_table_empty(&call->self->plans, tree_clear);
 	job_table_empty(&call->self->done, tree_clear);
-	buffer_fini(&call->self->waits);
+	queue_fini(&call->self->waits);
 	hold_clear(call->self);
 	expiry_clear(call->self);
 	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
@@ -507,7 +507,6 @@ static void *freeze(const void *self)
 	frozen->mode = collection->mode;
 	frozen->finished = collection->finished;
 	frozen->errors = tree_snapshot(&collection->errors);
-	frozen->timed = tree_snapshot(&collection->timed);
 	frozen->plans = job_table_snapshot(&collection->plans);
 	frozen->done = job_table_snapshot(&collection->done);
 	frozen->keep_done = collection->keep_done;
@@ -610,7 +609,6 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	empty_tree(&collection->due);
 	empty_tree(&collection->by_due);
 	empty_tree(&collection->errors);
-	empty_tree(&collection->timed);
 	job_table_empty(&collection->plans, empty_tree);
 	job_table_empty(&collection->done, empty_tree);
 	collection->keep_done = 0;
@@ -621,7 +619,7 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	collection->policy = (struct retry_policy){0};
 	staging_discard(collection);
 	tree_fini(&collection->suspects);
-	buffer_fini(&collection->waits);
+	queue_fini(&collection->waits);
 	collection->serial = collection->base_revision = collection->evictions = 0;
 	collection->is_cleared = collection->is_capacity_edited = false;
 	collection->capacity = collection->shape.capacity;

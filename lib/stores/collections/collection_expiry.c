@@ -430,15 +430,19 @@ static bool next_expired(struct collection *self, msec now, struct bytes *key, s
 
 	if (!lease_expiry->is_scanning && now > lease_expiry->scan_at + PAUSE_MIN)
 		lease_expiry_reset(lease_expiry);
-	while (lease_expiry_scan(lease_expiry, now) && lease_expiry->at < tree_count(hold_timed_keys(self))) {
-		const struct tree_entry *entry = tree_at(hold_timed_keys(self), lease_expiry->at);
+	while (lease_expiry_scan(lease_expiry, now) && lease_expiry->at < tree_count(&self->holds)) {
+		struct tree_cursor cursor = tree_seek(&self->holds, lease_expiry->at);
+		const struct tree_entry *entry = tree_next_marked(&cursor, HOLDS_THAT_EXPIRE);
 
+		if (entry == NULL)
+			break;
+		lease_expiry->at = cursor.rank - 1;
 		*key = tree_entry_key(entry);
 		if (next_shared_expired(&self->clock, now, entry, lease))
 			return true;
 		self->clock.shared_at = 0;
 		lease_expiry->at++;
-		if (hold_find(self, *key, lease) &&
+		if (hold_unpack(tree_entry_value(entry), lease) &&
 			lease_expiry_check(lease_expiry, now,
 				&(struct lease_expiry_holder){*key, lease->holder, lease->renewals, lease->span}))
 			return true;
@@ -456,7 +460,7 @@ bool hold_due(void *self, msec now, struct buffer *command)
 
 	if (propose_elapsed(collection, now, command) || outcome_due(collection, now, command))
 		return true;
-	if (hold_timed_keys(collection)->root == NULL || !next_expired(collection, now, &key, &lease))
+	if (!hold_any_expires(collection) || !next_expired(collection, now, &key, &lease))
 		return false;
 	lease_release(command, key, &lease);
 	return true;
@@ -465,7 +469,7 @@ bool hold_due(void *self, msec now, struct buffer *command)
 msec hold_due_at(const void *self)
 {
 	const struct collection *collection = self;
-	msec at = msec_min(hold_timed_keys(collection)->root != NULL ? collection->clock.silence.scan_at : MSEC_NEVER,
+	msec at = msec_min(hold_any_expires(collection) ? collection->clock.silence.scan_at : MSEC_NEVER,
 		outcome_due_at(collection));
 
 	return collection->due.root != NULL ? msec_min(at, pass_at(collection)) : at;

@@ -9,6 +9,7 @@
 #include "stores/collections/collection.h"
 #include "stores/collections/result.h"
 #include "stores/collections/lease_expiry.h"
+#include "core/base/queue.h"
 #include "core/wire/cbor.h"
 #include "core/work/retry_policy.h"
 #include "stores/outcomes/job_table.h"
@@ -61,8 +62,10 @@ enum pqueue_query {
 /* A queue is ungoverned until its first command of pqueue_control.h, and so long its snapshots are those of 0.7. */
 enum queue_mode { QUEUE_UNGOVERNED, QUEUE_GOVERNED, QUEUE_ON_HOLD };
 
-/* The first byte of a value in `holds` is an enum lease_state, or one of these. */
+/* The first byte of a value in `holds`, and the mark of its entry, is an enum lease_state or one of these. */
 enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
+#define HOLDS_OF_CLAIMS (TREE_MARK(HOLD_TAG_CLAIMED) | TREE_MARK(HOLD_TAG_REVOKED))
+#define HOLDS_THAT_EXPIRE (TREE_ALL_MARKS & ~(TREE_MARK(LEASE_FAILED) | TREE_MARK(LEASE_QUEUED)))
 struct hold_counts {
 	uint64_t of_tag[HOLD_TAG_SHARED];
 	uint64_t retrying;           /* QUEUED leases whose job has a delay */
@@ -90,7 +93,6 @@ struct collection {
 	struct tree order;           /* pqueue: by priority, then key, without those that are held; others: empty */
 	struct tree holds;           /* key to struct hold: see lease.c; mostly empty */
 	struct hold_counts held;     /* pqueue: derived from `holds` */
-	struct tree timed;           /* pqueue: the keys in `holds` that can expire, or empty; see hold_timed_keys */
 	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
@@ -112,7 +114,7 @@ struct collection {
 	msec now, aged_at;           /* nor these: this member's time, now and when `age` last grew; 0: unknown */
 	bool is_cleared;             /* not replicated: see pqueue_is_cleared */
 	struct state_group group;    /* pqueue; neither this nor the rest is replicated */
-	struct buffer waits;         /* see pqueue_waits.c */
+	struct queue waits;          /* see pqueue_waits.c */
 	msec loaded_at;              /* the first value of `now` */
 	struct id last_worker;       /* see workers_note */
 	msec last_worker_until;
@@ -229,6 +231,8 @@ bool collection_items(void *frozen, enum item_form form, uint64_t *cursor, size_
 MUST_CHECK enum error collection_add_item(void *self, enum item_form form, struct bytes item);
 struct id collection_hash(const void *self);
 
+uint64_t waits_size(const struct collection *self);   /* in pqueue_waits.c: the bytes of self->waits */
+
 /* In collection_size.c: operations of state.h. */
 uint64_t collection_size(const void *self);
 uint64_t collection_overhead(const void *self);
@@ -302,7 +306,7 @@ struct bytes hold_for_backup(struct bytes packed, struct buffer *storage);
 bool hold_has_shared_runs(struct bytes packed);
 void hold_set(struct collection *self, struct bytes key, const struct lease *hold);
 void hold_remove(struct collection *self, struct bytes key);
-const struct tree *hold_timed_keys(const struct collection *self); /* of all leases that can expire; values are unspecified */
+bool hold_any_expires(const struct collection *self);
 void hold_forget(struct collection *self, struct bytes key);                /* its time to live as well */
 /* pqueue: revokes the claim on a job that is being changed or removed. Returns false if the job has no claim. */
 bool hold_revoke(struct collection *self, struct bytes key);
@@ -351,6 +355,7 @@ void pqueue_pack(const struct parts *parts, struct buffer *out);
 struct parts pqueue_parts(const struct tree_entry *entry);
 void pqueue_enter(struct collection *self, const struct parts *parts);   /* into self->order */
 void pqueue_leave(struct collection *self, const struct parts *parts);   /* which it is in */
+void pqueue_forget_attempts(struct collection *self, struct bytes key);  /* its LEASE_QUEUED has ended */
 void pqueue_delay_ends(struct call *call, struct bytes key);             /* in pqueue_lease.c */
 uint64_t pqueue_running(const struct collection *self);                  /* likewise; also revoked claims, whose workers still run */
 command_function *pqueue_job_command(uint64_t op);                       /* NULL: not one of enum job_op */

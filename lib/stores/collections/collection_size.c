@@ -50,11 +50,10 @@ uint64_t collection_overhead(const void *self)
 	const struct collection *collection = self;
 	uint64_t size = tree_waste(&collection->tree) + tree_waste(&collection->order) + tree_waste(&collection->holds) +
 		tree_waste(&collection->due) + tree_waste(&collection->by_due) + tree_waste(&collection->errors) +
-		size_of(&collection->suspects) + collection->waits.capacity;
+		size_of(&collection->suspects) + waits_size(collection);
 
 	if (collection->kind == &pqueue_kind)
-		size += job_table_waste(&collection->plans) + job_table_waste(&collection->done) +
-			tree_waste(&collection->timed) + size_of(&collection->timed);
+		size += job_table_waste(&collection->plans) + job_table_waste(&collection->done);
 	return size;
 }
 

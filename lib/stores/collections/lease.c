@@ -232,61 +232,19 @@ bool hold_find(const struct collection *self, struct bytes key, struct lease *ou
 	return entry != NULL && hold_unpack(tree_entry_value(entry), out);
 }
 
-#define UNINDEXED_MAX 4096 /* holds; limits the pause in which a queue builds `timed` */
-
-static bool can_expire(uint8_t tag)
+bool hold_any_expires(const struct collection *self)
 {
-	return tag != LEASE_FAILED && tag != LEASE_QUEUED;
+	return tree_count(&self->holds) > self->held.of_tag[LEASE_FAILED] + self->held.of_tag[LEASE_QUEUED];
 }
 
-/* A queue uses `timed` from its first hold that cannot expire, or from UNINDEXED_MAX holds, until it has no hold. */
-static bool has_index(const struct collection *self)
+/* Updates the counts of a queue. change: 1 for a hold that has entered `holds`, -1 for one that has left it. */
+static void count_hold(struct collection *self, struct bytes key, unsigned tag, int change)
 {
-	return self->held.of_tag[LEASE_FAILED] + self->held.of_tag[LEASE_QUEUED] > 0 || tree_count(&self->timed) > 0;
-}
-
-const struct tree *hold_timed_keys(const struct collection *self)
-{
-	return self->shape.kind == COLLECTION_PQUEUE && has_index(self) ? &self->timed : &self->holds;
-}
-
-static void build_index(struct collection *self)
-{
-	struct tree_cursor cursor = tree_seek(&self->holds, 0);
-
-	for (const struct tree_entry *entry; (entry = tree_next(&cursor)) != NULL;)
-		if (can_expire(tree_entry_value(entry).data[0]))
-			tree_entry_drop(tree_put(&self->timed, tree_entry_key(entry), bytes_of(NULL, 0)));
-}
-
-/* Updates what a queue derives from `holds`, which has changed. before, after: the key's value there, or empty. */
-static void index_hold(struct collection *self, struct bytes key, struct bytes before, struct bytes after)
-{
-	bool was_timed = before.size > 0 && can_expire(before.data[0]), is_timed = after.size > 0 && can_expire(after.data[0]);
-
 	if (self->shape.kind != COLLECTION_PQUEUE)
 		return;
-	bool had_index = has_index(self);
-
-	if (before.size > 0) {
-		self->held.of_tag[before.data[0]]--;
-		self->held.retrying -= before.data[0] == LEASE_QUEUED && expiry_has(self, key);
-	}
-	if (after.size > 0) {
-		self->held.of_tag[after.data[0]]++;
-		self->held.retrying += after.data[0] == LEASE_QUEUED && expiry_has(self, key);
-	}
-	if (had_index && was_timed != is_timed)
-		tree_entry_drop(is_timed ? tree_put(&self->timed, key, bytes_of(NULL, 0)) : tree_remove(&self->timed, key));
-	else if (!had_index && (has_index(self) || tree_count(&self->holds) >= UNINDEXED_MAX))
-		build_index(self);
-}
-
-/* old: the entry that has left `holds`, or NULL; it is dropped. */
-static void replace_hold(struct collection *self, struct bytes key, struct tree_entry *old, struct bytes packed)
-{
-	index_hold(self, key, old != NULL ? tree_entry_value(old) : bytes_of(NULL, 0), packed);
-	tree_entry_drop(old);
+	self->held.of_tag[tag] += (uint64_t)change;
+	if (tag == LEASE_QUEUED && expiry_has(self, key))
+		self->held.retrying += (uint64_t)change;
 }
 
 void hold_set(struct collection *self, struct bytes key, const struct lease *lease)
@@ -294,14 +252,25 @@ void hold_set(struct collection *self, struct bytes key, const struct lease *lea
 	struct buffer packed = {0};
 
 	pack(lease, &packed);
-	replace_hold(self, key, tree_put(&self->holds, key, buffer_bytes(&packed)), buffer_bytes(&packed));
+	struct tree_entry *old = tree_put_marked(&self->holds, key, buffer_bytes(&packed), packed.data[0]);
+
+	if (old != NULL)
+		count_hold(self, key, old->mark, -1);
+	count_hold(self, key, packed.data[0], 1);
+	tree_entry_drop(old);
 	buffer_fini(&packed);
 }
 
 void hold_remove(struct collection *self, struct bytes key)
 {
-	if (self->holds.root != NULL)
-		replace_hold(self, key, tree_remove(&self->holds, key), bytes_of(NULL, 0));
+	struct tree_entry *old = self->holds.root != NULL ? tree_remove(&self->holds, key) : NULL;
+
+	if (old == NULL)
+		return;
+	count_hold(self, key, old->mark, -1);
+	if (old->mark == LEASE_QUEUED)
+		pqueue_forget_attempts(self, key);
+	tree_entry_drop(old);
 }
 
 void hold_forget(struct collection *self, struct bytes key)
@@ -330,10 +299,9 @@ void hold_clear(struct collection *self)
 	struct lease lease;
 
 	tree_fini(&self->holds);
-	tree_fini(&self->timed);
 	self->held = (struct hold_counts){0};
-	while ((entry = tree_next(&cursor)) != NULL) {
-		if (!hold_unpack(tree_entry_value(entry), &lease) || lease.form == LEASE_SINGLE)
+	while ((entry = tree_next_marked(&cursor, HOLDS_OF_CLAIMS)) != NULL) {
+		if (!hold_unpack(tree_entry_value(entry), &lease))
 			continue;
 		lease.form = LEASE_REVOKED;
 		hold_set(self, tree_entry_key(entry), &lease);
@@ -371,8 +339,8 @@ enum error hold_restore(struct collection *self, struct bytes key, struct bytes 
 		return ERROR_MALFORMED;
 	if (count > 0 && bytes_compare(tree_entry_key(tree_at(&self->holds, count - 1)), key) >= 0)
 		return ERROR_MALFORMED;
-	tree_insert_at(&self->holds, count, key, packed);
-	index_hold(self, key, bytes_of(NULL, 0), packed);
+	tree_append_marked(&self->holds, key, packed, packed.data[0]);
+	count_hold(self, key, packed.data[0], 1);
 	return OK;
 }
 
@@ -388,17 +356,13 @@ uint64_t hold_check(const struct collection *self)
 	tree_check_order(&self->holds);
 	while ((entry = tree_next(&cursor)) != NULL) {
 		ASSERT(is_valid(self, tree_entry_key(entry), tree_entry_value(entry)));
-		out += tree_entry_value(entry).data[0] != LEASE_QUEUED && tree_get(&self->tree, tree_entry_key(entry)) != NULL;
+		ASSERT(entry->mark == tree_entry_value(entry).data[0]);
+		out += entry->mark != LEASE_QUEUED && tree_get(&self->tree, tree_entry_key(entry)) != NULL;
 		if (self->shape.kind != COLLECTION_PQUEUE)
 			continue;
-		uint8_t tag = tree_entry_value(entry).data[0];
-
-		held.of_tag[tag]++;
-		held.retrying += tag == LEASE_QUEUED && expiry_has(self, tree_entry_key(entry));
-		ASSERT(can_expire(tag) == (tree_get(hold_timed_keys(self), tree_entry_key(entry)) != NULL));
+		held.of_tag[entry->mark]++;
+		held.retrying += entry->mark == LEASE_QUEUED && expiry_has(self, tree_entry_key(entry));
 	}
-	if (self->shape.kind == COLLECTION_PQUEUE)
-		ASSERT(tree_count(hold_timed_keys(self)) == pqueue_running(self) + held.of_tag[LEASE_BACKOFF]);
 	ASSERT(memcmp(&held, &self->held, sizeof held) == 0);
 	for (cursor = tree_seek(&self->due, 0); self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL;)
 		out += !hold_find(self, tree_entry_key(entry), &lease) || lease.state == LEASE_QUEUED;

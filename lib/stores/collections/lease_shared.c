@@ -83,7 +83,7 @@ static void rewrite(struct collection *self, struct bytes key, const struct id *
 	if (next < count)
 		buffer_append(&packed, bytes_of(record_at(old, next), (count - next) * RECORD_SIZE));
 	ASSERT(packed.size > 1);
-	tree_entry_drop(tree_put(&self->holds, key, buffer_bytes(&packed)));
+	tree_entry_drop(tree_put_marked(&self->holds, key, buffer_bytes(&packed), HOLD_TAG_SHARED));
 	buffer_fini(&packed);
 }
 

@@ -18,6 +18,9 @@
 
 #define SIZE_BYTES 4u
 
+/* In the order. pqueue_next_new marks the jobs with attempts that it passes, so it passes each of them once. */
+enum order_mark { ORDER_UNCHECKED, ORDER_ATTEMPTED };
+
 /* --- stored forms --- */
 
 void pqueue_pack(const struct parts *parts, struct buffer *out)
@@ -124,6 +127,44 @@ const struct tree_entry *pqueue_at(const struct collection *self, uint64_t rank)
 
 	ASSERT(entry != NULL);
 	return entry;
+}
+
+static void mark_place(struct collection *self, const struct tree_entry *place, enum order_mark mark)
+{
+	tree_entry_drop(tree_put_marked(&self->order, tree_entry_key(place), tree_entry_value(place), mark));
+}
+
+const struct tree_entry *pqueue_next_new(struct collection *self, bool highest)
+{
+	for (;;) {
+		struct tree_cursor first = tree_seek(&self->order, 0);
+		const struct tree_entry *place = highest ? tree_last_marked(&self->order, TREE_MARK(ORDER_UNCHECKED))
+							 : tree_next_marked(&first, TREE_MARK(ORDER_UNCHECKED));
+
+		if (place == NULL)
+			return NULL;
+		struct bytes key = key_of(self, tree_entry_key(place));
+
+		if (tree_get(&self->holds, key) == NULL)
+			return tree_get(&self->tree, key);
+		mark_place(self, place, ORDER_ATTEMPTED);
+	}
+}
+
+void pqueue_forget_attempts(struct collection *self, struct bytes key)
+{
+	const struct tree_entry *entry = tree_get(&self->tree, key);
+	struct buffer place = {0};
+
+	if (entry == NULL)
+		return;
+	const struct parts parts = pqueue_parts(entry);
+
+	order_key(self, &parts, &place);
+	entry = tree_get(&self->order, buffer_bytes(&place));
+	if (entry != NULL)
+		mark_place(self, entry, ORDER_UNCHECKED);
+	buffer_fini(&place);
 }
 
 /* --- commands --- */
@@ -719,6 +760,7 @@ void pqueue_check(const struct collection *self)
 		pqueue_order_prefix(self, parts.part[PART_PRIORITY], &place);
 		buffer_append(&place, parts.part[PART_KEY]);
 		ASSERT(tree_rank(&self->order, buffer_bytes(&place)) == rank);
+		ASSERT(tree_at(&self->order, rank)->mark == ORDER_UNCHECKED || tree_get(&self->holds, parts.part[PART_KEY]) != NULL);
 		buffer_fini(&place);
 	}
 }

@@ -383,14 +383,13 @@ void control_query_pause(const struct collection *self, struct cbor *in, struct 
 /* A revoked claim counts only if its key has a job that is not delayed. Those are rare, so they need no counter. */
 static uint64_t count_running(const struct collection *self)
 {
-	uint64_t revoked = self->held.of_tag[HOLD_TAG_REVOKED], count = pqueue_running(self);
-	struct tree_cursor cursor = tree_seek(hold_timed_keys(self), 0);
+	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+	uint64_t count = pqueue_running(self);
 
-	for (const struct tree_entry *entry; revoked > 0 && (entry = tree_next(&cursor)) != NULL;) {
-		if (tree_entry_value(tree_get(&self->holds, tree_entry_key(entry))).data[0] != HOLD_TAG_REVOKED)
-			continue;
-		revoked--;
-		count -= tree_get(&self->tree, tree_entry_key(entry)) == NULL || expiry_has(self, tree_entry_key(entry));
+	for (uint64_t revoked = self->held.of_tag[HOLD_TAG_REVOKED]; revoked > 0; revoked--) {
+		struct bytes key = tree_entry_key(tree_next_marked(&cursor, TREE_MARK(HOLD_TAG_REVOKED)));
+
+		count -= tree_get(&self->tree, key) == NULL || expiry_has(self, key);
 	}
 	return count;
 }

@@ -111,6 +111,8 @@ struct result pqueue_found(const struct tree_entry *entry, uint64_t count);
 void pqueue_order_prefix(const struct collection *self, struct bytes priority, struct buffer *out);
 /* Returns the entry with this rank in the order. */
 const struct tree_entry *pqueue_at(const struct collection *self, uint64_t rank);
+/* Returns the ready job without attempts that is nearest to that end of the order, or NULL. */
+const struct tree_entry *pqueue_next_new(struct collection *self, bool highest);
 
 void pqueue_range_read(struct cbor *in, struct pqueue_range *out);
 /* Converts a range of priorities to ranks in the order: from *from up to *to, excluded. */

@@ -46,20 +46,6 @@ static const struct tree_entry *next_job(const struct collection *self, bool hig
 	return count > 0 ? pqueue_at(self, rank) : NULL;
 }
 
-/* Returns the job without attempts that is nearest to that end of the queue, or NULL. */
-static const struct tree_entry *next_new_job(const struct collection *self, bool highest)
-{
-	uint64_t count = tree_count(&self->order);
-
-	for (uint64_t i = 0; i < count; i++) {
-		const struct tree_entry *entry = pqueue_at(self, highest ? count - 1 - i : i);
-
-		if (tree_get(&self->holds, tree_entry_key(entry)) == NULL)
-			return entry;
-	}
-	return NULL;
-}
-
 /* Each shared run raises the limit by one. */
 static void set_shared(struct lease *lease, uint8_t shared)
 {
@@ -126,7 +112,7 @@ static void begin_lease(struct call *call, enum lease_form form)
 		return;
 	entry = control_available(call->self) > 0 ? next_job(call->self, highest, last_key) : NULL;
 	if (call->is_gated && entry != NULL && tree_get(&call->self->holds, tree_entry_key(entry)) != NULL)
-		entry = next_new_job(call->self, highest);
+		entry = pqueue_next_new(call->self, highest);
 	workers_note(call->self, &lease.holder);
 	if (entry == NULL && control_available(call->self) > 0) {
 		call_outcome(call, OUTCOME_DONE, 0);
@@ -729,29 +715,31 @@ static bool list_job(const struct collection *self, enum held_list list, const s
 	return true;
 }
 
-/* The keys that have a lease or, if wanted, a delay, in ascending order. */
+/* The keys that have a certain kind of lease or a delay, in ascending order. */
 struct held_keys {
-	const struct tree *tree[2];
-	uint64_t at[2];
+	struct tree_cursor cursor[2];
+	unsigned marks[2];
+	const struct tree_entry *next[2];
 };
+
+static void advance(struct held_keys *keys, size_t i)
+{
+	keys->next[i] = keys->marks[i] != 0 ? tree_next_marked(&keys->cursor[i], keys->marks[i]) : NULL;
+}
 
 static bool next_held(struct held_keys *keys, struct bytes *out)
 {
-	struct bytes key[2] = {{0}};
-	bool has[2];
-	int order;
+	const struct tree_entry *held = keys->next[0], *delayed = keys->next[1];
 
-	for (size_t i = 0; i < 2; i++) {
-		has[i] = keys->tree[i] != NULL && keys->at[i] < tree_count(keys->tree[i]);
-		if (has[i])
-			key[i] = tree_entry_key(tree_at(keys->tree[i], keys->at[i]));
-	}
-	if (!has[0] && !has[1])
+	if (held == NULL && delayed == NULL)
 		return false;
-	order = !has[1] ? -1 : !has[0] ? 1 : bytes_compare(key[0], key[1]);
-	keys->at[0] += order <= 0;
-	keys->at[1] += order >= 0;
-	*out = key[order > 0];
+	int order = delayed == NULL ? -1 : held == NULL ? 1 : bytes_compare(tree_entry_key(held), tree_entry_key(delayed));
+
+	*out = tree_entry_key(order <= 0 ? held : delayed);
+	if (order <= 0)
+		advance(keys, 0);
+	if (order >= 0)
+		advance(keys, 1);
 	return true;
 }
 
@@ -759,21 +747,24 @@ static bool next_held(struct held_keys *keys, struct bytes *out)
 static void list_held(const struct collection *self, enum held_list list, const struct bytes *after, struct buffer *answer)
 {
 	bool failed = list != LIST_TAKEN && list != LIST_DELAYED, has_more = false;
-	struct held_keys keys = {.tree = {&self->holds, failed ? NULL : &self->due}};
+	unsigned marks = failed ? TREE_MARK(LEASE_FAILED) : list == LIST_DELAYED ? TREE_MARK(LEASE_BACKOFF) : HOLDS_THAT_EXPIRE;
+	struct held_keys keys = {.marks = {marks, failed ? 0 : TREE_ALL_MARKS}};
 	struct buffer found = {0};
 	struct bytes key;
 
-	for (size_t i = 0; i < 2 && keys.tree[i] != NULL && after != NULL; i++)
-		keys.at[i] = tree_rank(keys.tree[i], *after) + (tree_get(keys.tree[i], *after) != NULL);
+	for (size_t i = 0; i < 2; i++) {
+		const struct tree *tree = i == 0 ? &self->holds : &self->due;
+
+		keys.cursor[i] = tree_seek(tree, after ? tree_rank(tree, *after) + (tree_get(tree, *after) != NULL) : 0);
+		advance(&keys, i);
+	}
 	while (!has_more && next_held(&keys, &key)) {
 		const struct tree_entry *entry = tree_get(&self->tree, key);
 		struct lease lease = {.state = LEASE_QUEUED};
 		struct parts parts;
 
 		(void)hold_find(self, key, &lease);
-		if (entry == NULL || !hold_takes_out(self, key) || (lease.state == LEASE_FAILED) != failed)
-			continue;
-		if (list == LIST_DELAYED && lease.state != LEASE_BACKOFF && !expiry_has(self, key))
+		if (entry == NULL || (lease.state == LEASE_FAILED) != failed)
 			continue;
 		parts = pqueue_parts(entry);
 		has_more = found.size > COLLECTION_ENTRY_MAX / 2 || !list_job(self, list, &parts, &lease, &found);
@@ -824,7 +815,7 @@ void pqueue_query_delayed(const struct collection *self, struct cbor *in, struct
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
 	struct id holder = cbor_id(in);
-	struct tree_cursor cursor = tree_seek(hold_timed_keys(self), 0);
+	struct tree_cursor cursor = tree_seek(&self->holds, 0);
 	const struct retry_policy policy = control_policy(self, control_own_policy(self));
 	struct result result = {.outcome = OUTCOME_NOTHING};
 	const struct tree_entry *entry;
@@ -832,8 +823,8 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 
 	if (cbor_end(in) != OK)
 		return;
-	while (result.outcome == OUTCOME_NOTHING && (entry = tree_next(&cursor)) != NULL)
-		if (hold_is_of(self, tree_entry_key(entry), &holder, &lease) && lease.form == LEASE_CLAIMED)
+	while (result.outcome == OUTCOME_NOTHING && (entry = tree_next_marked(&cursor, TREE_MARK(HOLD_TAG_CLAIMED))) != NULL)
+		if (hold_is_of(self, tree_entry_key(entry), &holder, &lease))
 			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)),
 				lease.tries | suspect_flag(self, tree_entry_key(entry), &holder));
 	if (result.outcome == OUTCOME_DONE && self->mode != QUEUE_UNGOVERNED)

@@ -17,7 +17,7 @@
 #define HASH_SIZE 8
 #define SAMPLE_SIZE 16
 
-struct wait_bucket {   /* self->waits is an ascending array of these, none of them empty */
+struct wait_bucket {   /* self->waits is an ascending queue of these, none of them empty */
 	uint64_t second, jobs;
 };
 
@@ -38,38 +38,65 @@ static msec time_of(const struct collection *self, uint64_t second)
 	return second > 0 ? ((msec)second - SECOND_AT_ZERO) * 1000 : self->loaded_at;
 }
 
+static struct wait_bucket *buckets_of(const struct collection *self)
+{
+	return queue_first(&self->waits, sizeof(struct wait_bucket));
+}
+
+static size_t count_buckets(const struct collection *self)
+{
+	return self->waits.count - self->waits.first;
+}
+
+static struct wait_bucket *find_bucket(const struct collection *self, uint64_t second)
+{
+	const struct wait_bucket wanted = {.second = second};
+
+	return bsearch(&wanted, buckets_of(self), count_buckets(self), sizeof wanted, compare_buckets);
+}
+
+uint64_t waits_size(const struct collection *self)
+{
+	return self->waits.capacity * sizeof(struct wait_bucket);
+}
+
 uint32_t waits_add(struct collection *self)
 {
 	struct wait_bucket fresh = {.second = self->now > 0 ? second_of(self->now + 999) : 0}, *last = NULL;
 
-	if (self->waits.size > 0)
-		last = (void *)(self->waits.data + self->waits.size - sizeof fresh);
+	if (count_buckets(self) > 0)
+		last = buckets_of(self) + count_buckets(self) - 1;
 	if (last == NULL || last->second < fresh.second)
-		last = memcpy(buffer_extend(&self->waits, sizeof fresh), &fresh, sizeof fresh);
+		last = memcpy(queue_put(&self->waits, sizeof fresh), &fresh, sizeof fresh);
 	last->jobs++;
 	return (uint32_t)last->second;
 }
 
+/* The shorter side closes the gap, so the oldest and the newest jobs leave in constant time. */
 void waits_remove(struct collection *self, uint32_t second)
 {
-	struct buffer *all = &self->waits;
-	struct wait_bucket wanted = {.second = second};
-	struct wait_bucket *found = bsearch(&wanted, all->data, all->size / sizeof wanted, sizeof wanted, compare_buckets);
+	struct wait_bucket *first = buckets_of(self), *found = find_bucket(self, second), taken;
 
 	ASSERT(found != NULL);
 	if (--found->jobs > 0)
 		return;
-	all->size -= sizeof wanted;
-	memmove(found, found + 1, all->size - (size_t)((uint8_t *)found - all->data));
+	size_t before = (size_t)(found - first), after = count_buckets(self) - before - 1;
+
+	if (before <= after) {
+		memmove(first + 1, first, before * sizeof *first);
+		(void)queue_take(&self->waits, &taken, sizeof taken);
+	} else {
+		memmove(found, found + 1, after * sizeof *found);
+		self->waits.count--;
+	}
 }
 
 msec waits_longest(const struct collection *self)
 {
-	const struct wait_bucket *bucket = (const void *)self->waits.data;
 	msec longest = 0;
 
-	for (size_t i = 0; i < 2 && i < self->waits.size / sizeof *bucket; i++) /* second 0 need not be the earliest */
-		longest = msec_max(longest, self->now - time_of(self, bucket[i].second));
+	for (size_t i = 0; i < 2 && i < count_buckets(self); i++) /* second 0 need not be the earliest */
+		longest = msec_max(longest, self->now - time_of(self, buckets_of(self)[i].second));
 	return longest;
 }
 
@@ -100,17 +127,16 @@ void pqueue_waits_sample(const struct state *queue, msec wall_ahead, size_t size
 static void backdate(struct collection *self, const struct tree_entry *job, msec since)
 {
 	struct wait_bucket wanted = {.second = second_of(since), .jobs = 1}, *found;
-	struct buffer *all = &self->waits;
 	uint8_t value[4];
 
 	if (since >= time_of(self, second_of_job(job)))
 		return;
-	found = bsearch(&wanted, all->data, all->size / sizeof wanted, sizeof wanted, compare_buckets);
+	found = find_bucket(self, wanted.second);
 	if (found)
 		found->jobs++;
 	else
-		buffer_append(all, bytes_of(&wanted, sizeof wanted));
-	qsort(all->data, all->size / sizeof wanted, sizeof wanted, compare_buckets);
+		*(struct wait_bucket *)queue_put(&self->waits, sizeof wanted) = wanted;
+	qsort(buckets_of(self), count_buckets(self), sizeof wanted, compare_buckets);
 	waits_remove(self, second_of_job(job));
 	bytes_put_be32(value, (uint32_t)wanted.second);
 	tree_entry_drop(tree_put(&self->order, tree_entry_key(job), bytes_of(value, sizeof value)));

@@ -46,7 +46,7 @@ static bool is_same_worker(const struct id *a, const struct id *b)
 /* Iterates over the leases whose jobs may have started; see lease_claim. */
 static bool next_running(struct tree_cursor *cursor, struct bytes *key, struct lease *out)
 {
-	for (const struct tree_entry *entry; (entry = tree_next(cursor)) != NULL;) {
+	for (const struct tree_entry *entry; (entry = tree_next_marked(cursor, HOLDS_THAT_EXPIRE)) != NULL;) {
 		*key = tree_entry_key(entry);
 		if (hold_unpack(tree_entry_value(entry), out) && out->state == LEASE_ACTIVE &&
 			(out->form == LEASE_SINGLE || out->tries_max == 0 || out->renewals > 0))
@@ -87,7 +87,7 @@ static bool runs_beside_others(const struct collection *self, const struct id *h
 	struct lease lease;
 	struct bytes key;
 
-	while (next_running(&cursor, &key, &lease)) {
+	while (is_tagged(holder) && !(runs && has_others) && next_running(&cursor, &key, &lease)) {
 		runs |= id_equal(holder, &lease.holder);
 		has_others |= !id_equal(holder, &lease.holder) && is_same_worker(holder, &lease.holder);
 	}

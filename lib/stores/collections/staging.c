@@ -528,6 +528,5 @@ bool staging_defragment(void *self)
 		tree_defragment(&collection->holds) || tree_defragment(&collection->due) ||
 		tree_defragment(&collection->by_due) || tree_defragment(&collection->errors) ||
 		(collection->kind == &pqueue_kind &&
-			(tree_defragment(&collection->timed) || job_table_defragment(&collection->plans) ||
-				job_table_defragment(&collection->done)));
+			(job_table_defragment(&collection->plans) || job_table_defragment(&collection->done)));
 }

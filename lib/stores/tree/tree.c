@@ -43,6 +43,13 @@ static struct tree_entry *entry_new(struct tree *tree, struct bytes key, struct 
 	return tree_pool_entry(tree->pool, key, value, tag);
 }
 
+static struct tree_entry *marked(struct tree_entry *entry, unsigned mark)
+{
+	entry->mark = mark & 7;
+	ASSERT(entry->mark == mark);
+	return entry;
+}
+
 static void entry_keep(struct tree_entry *entry)
 {
 	ASSERT(entry->references > 0 && entry->references < UINT32_MAX);
@@ -61,6 +68,7 @@ static struct tree_node *node_new(uint8_t height)
 	node->used = 0;
 	node->height = height;
 	node->summed = false;
+	node->marks = TREE_ALL_MARKS;
 	node->skip = 0;
 	node->count = 0;
 	if (height == 0) {
@@ -236,8 +244,10 @@ static struct tree_node *own(struct tree_node **place)
 {
 	struct tree_node *shared = *place, *node;
 
-	if (shared->references == 1)
+	if (shared->references == 1) {
+		shared->marks = TREE_ALL_MARKS;
 		return shared;
+	}
 	node = node_new(shared->height);
 	move_slots(node, 0, shared, 0, shared->used);
 	if (node->height == 0)
@@ -383,7 +393,9 @@ static bool append_in_place(struct tree_node *root, struct tree_entry *entry)
 		tree_branch_of(node)->count[node->used - 1]++;
 		node->count++;
 		node->summed = false;
+		node->marks = TREE_ALL_MARKS;
 	}
+	leaf->marks = TREE_ALL_MARKS;
 	set_entry(leaf, leaf->used++, entry);
 	set_head(leaf, leaf->used - 1u);
 	recount(leaf);
@@ -685,6 +697,17 @@ const struct tree_entry *tree_get(const struct tree *tree, struct bytes key)
 	return entry;
 }
 
+static struct tree_entry *put_entry(struct tree *tree, struct tree_entry *entry)
+{
+	const struct tree_entry *old;
+	uint64_t rank = find(tree, tree_entry_key(entry), false, &old);
+
+	if (old != NULL)
+		return replace(tree, rank, entry);
+	insert_entry(tree, rank, entry);
+	return NULL;
+}
+
 struct tree_entry *tree_put(struct tree *tree, struct bytes key, struct bytes value)
 {
 	return tree_put_tagged(tree, key, value, 0);
@@ -692,14 +715,17 @@ struct tree_entry *tree_put(struct tree *tree, struct bytes key, struct bytes va
 
 struct tree_entry *tree_put_tagged(struct tree *tree, struct bytes key, struct bytes value, uint64_t tag)
 {
-	struct tree_entry *entry = entry_new(tree, key, value, tag);
-	const struct tree_entry *old;
-	uint64_t rank = find(tree, key, false, &old);
+	return put_entry(tree, entry_new(tree, key, value, tag));
+}
 
-	if (old != NULL)
-		return replace(tree, rank, entry);
-	insert_entry(tree, rank, entry);
-	return NULL;
+struct tree_entry *tree_put_marked(struct tree *tree, struct bytes key, struct bytes value, unsigned mark)
+{
+	return put_entry(tree, marked(entry_new(tree, key, value, 0), mark));
+}
+
+void tree_append_marked(struct tree *tree, struct bytes key, struct bytes value, unsigned mark)
+{
+	insert_entry(tree, tree_count(tree), marked(entry_new(tree, key, value, 0), mark));
 }
 
 struct tree_entry *tree_remove(struct tree *tree, struct bytes key)

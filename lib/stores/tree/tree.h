@@ -8,7 +8,7 @@
  * A snapshot shares everything with its tree until one of the two changes; then only the path to the change is copied.
  * Every call costs O(log n) unless stated otherwise. Recursion is as deep as the tree, at most TREE_DEPTH_MAX. An entry
  * costs about 40 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
- * values are shorter than 2 GiB.
+ * values are shorter than 256 MiB.
  */
 #ifndef BASE_TREE_H
 #define BASE_TREE_H
@@ -36,7 +36,8 @@ struct tree {
 struct tree_entry {
 	uint32_t references;
 	uint32_t key_size;
-	uint32_t value_size : 31;
+	uint32_t value_size : 28;
+	uint32_t mark : 3;                       /* see tree_put_marked */
 	uint32_t has_tag : 1;
 	uint16_t slab_offset;                    /* bytes from the start of its slab (tree_pool.h); 0: it is from malloc */
 	uint8_t data[];                          /* key, value, and the tag if it has one */
@@ -110,6 +111,17 @@ struct tree_cursor {
 };
 struct tree_cursor tree_seek(const struct tree *tree, uint64_t rank);       /* rank <= count */
 const struct tree_entry *tree_next(struct tree_cursor *cursor);             /* NULL: at the end */
+
+/*
+ * A mark is a class from 0 to 7 by which the owner finds entries, in amortised O(log n). It does not count in the digest.
+ * Other calls give an entry the mark 0. `marks` is a set of TREE_MARK bits. Both searches return NULL if there is no such entry.
+ */
+#define TREE_MARK(mark) (1u << (mark))
+#define TREE_ALL_MARKS 0xFFu
+MUST_CHECK struct tree_entry *tree_put_marked(struct tree *tree, struct bytes key, struct bytes value, unsigned mark);
+void tree_append_marked(struct tree *tree, struct bytes key, struct bytes value, unsigned mark);
+const struct tree_entry *tree_next_marked(struct tree_cursor *cursor, unsigned marks);
+const struct tree_entry *tree_last_marked(const struct tree *tree, unsigned marks);
 
 /*
  * Returns a digest of the sequence of entries. Equal sequences have equal digests, however they came about. Parts that

@@ -5,26 +5,26 @@
 
 #include "core/base/check.h"
 
-static const struct tree_entry *check_node(const struct tree_node *node, bool is_root);
+static const struct tree_entry *check_node(const struct tree_node *node, bool is_root, unsigned marks);
 
 static void check_head(const struct tree_node *node, size_t at, const struct tree_entry *entry)
 {
 	ASSERT(node->key_head[at] == tree_key_head(tree_entry_key(entry), node->skip));
 }
 
-static void check_child(const struct tree_node *node, size_t at)
+static void check_child(const struct tree_node *node, size_t at, unsigned marks)
 {
 	const struct tree_branch *branch = (const struct tree_branch *)node;
 
 	ASSERT(branch->child[at]->height + 1 == node->height);
 	ASSERT(branch->count[at] == branch->child[at]->count);
-	ASSERT(branch->least[at] == check_node(branch->child[at], false));
+	ASSERT(branch->least[at] == check_node(branch->child[at], false, marks));
 	ASSERT(!node->summed || branch->child[at]->summed);
 	check_head(node, at, branch->least[at]);
 }
 
-/* Returns the first entry of the node. */
-static const struct tree_entry *check_node(const struct tree_node *node, bool is_root)
+/* Returns the first entry of the node. marks: those that the nodes above allow. */
+static const struct tree_entry *check_node(const struct tree_node *node, bool is_root, unsigned marks)
 {
 	const struct tree_leaf *leaf = (const struct tree_leaf *)node;
 	uint64_t count = 0;
@@ -36,6 +36,7 @@ static const struct tree_entry *check_node(const struct tree_node *node, bool is
 	if (node->height == 0) {
 		for (size_t i = 0; i < node->used; i++) {
 			ASSERT(leaf->entry[i]->references > 0);
+			ASSERT(TREE_MARK(leaf->entry[i]->mark) & marks & node->marks);
 			check_head(node, i, leaf->entry[i]);
 			ASSERT(!node->summed || leaf->hash == NULL || leaf->hash[i].lane[0] != TREE_UNHASHED);
 		}
@@ -43,7 +44,7 @@ static const struct tree_entry *check_node(const struct tree_node *node, bool is
 		return leaf->entry[0];
 	}
 	for (size_t i = 0; i < node->used; i++) {
-		check_child(node, i);
+		check_child(node, i, marks & node->marks);
 		count += ((const struct tree_branch *)node)->count[i];
 	}
 	ASSERT(node->count == count);
@@ -53,7 +54,7 @@ static const struct tree_entry *check_node(const struct tree_node *node, bool is
 void tree_check(const struct tree *tree)
 {
 	if (tree->root != NULL)
-		check_node(tree->root, true);
+		check_node(tree->root, true, TREE_ALL_MARKS);
 }
 
 static void check_shared(const struct tree_node *node)

@@ -29,6 +29,7 @@ struct tree_node {
 	uint8_t height;                      /* 0: a leaf */
 	bool summed;                         /* sum and power belong to the present entries */
 	uint32_t skip;                       /* length of the prefix that all keys of its slots share */
+	uint8_t marks;                       /* those that entries below may have; see tree_marks.c */
 	uint64_t count;                      /* entries in the node and below */
 	uint32_t sum[TREE_DIGEST_LANES];     /* see tree_digest.c */
 	uint32_t power[TREE_DIGEST_LANES];

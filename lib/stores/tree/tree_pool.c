@@ -26,6 +26,7 @@
 #define SLOT_STEP 8     /* bytes between two size classes */
 #define CLASSES 128
 #define UNUSED_SHARE 32 /* a pass begins when this further fraction of the pool is unused */
+#define VALUE_MAX 0xFFFFFFFu /* bytes */
 #define FILL_STEPS 4
 #define SPARE_STEP 64 /* slabs that are freed in one call */
 
@@ -199,7 +200,7 @@ struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, str
 	size_t size = offsetof(struct tree_entry, data) + key.size + value.size + (tag != 0 ? sizeof tag : 0);
 	struct tree_entry *entry;
 
-	ASSERT(key.size <= UINT32_MAX && value.size <= INT32_MAX);
+	ASSERT(key.size <= UINT32_MAX && value.size <= VALUE_MAX);
 	if (pool != NULL && size <= (size_t)CLASSES * SLOT_STEP) {
 		entry = take_slot(open_slab(pool, size), size);
 	} else {
@@ -208,7 +209,8 @@ struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, str
 	}
 	entry->references = 1;
 	entry->key_size = (uint32_t)key.size;
-	entry->value_size = value.size & INT32_MAX;
+	entry->value_size = value.size & VALUE_MAX;
+	entry->mark = 0;
 	entry->has_tag = tag != 0;
 	if (tag != 0)
 		bytes_put_be64(entry->data + key.size + value.size, tag);
@@ -217,6 +219,14 @@ struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, str
 	if (value.size > 0)
 		memcpy(entry->data + key.size, value.data, value.size);
 	return entry;
+}
+
+struct tree_entry *tree_pool_copy(struct tree_pool *pool, const struct tree_entry *entry)
+{
+	struct tree_entry *copy = tree_pool_entry(pool, tree_entry_key(entry), tree_entry_value(entry), tree_entry_tag(entry));
+
+	copy->mark = entry->mark;
+	return copy;
 }
 
 void tree_entry_drop(struct tree_entry *entry)
@@ -279,7 +289,7 @@ struct tree_entry *tree_pool_move(struct tree_pool *pool, struct tree_entry *ent
 	if (entry->slab_offset == 0 || !slab_of(entry)->is_draining)
 		return entry;
 	ASSERT(entry->references == 1);
-	copy = tree_pool_entry(pool, tree_entry_key(entry), tree_entry_value(entry), tree_entry_tag(entry));
+	copy = tree_pool_copy(pool, entry);
 	tree_entry_drop(entry);
 	return copy;
 }

@@ -47,6 +47,7 @@ bool tree_pool_free_spare(struct tree_pool *pool); /* frees a few spare slabs; r
 
 /* Returns an entry with one reference, for tree_entry_drop. Without a pool, or if it is long, it comes from malloc. */
 struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value, uint64_t tag);
+struct tree_entry *tree_pool_copy(struct tree_pool *pool, const struct tree_entry *entry); /* likewise */
 
 /* If enough memory is unused, selects the slabs to be emptied and begins a pass. Returns whether it did. */
 bool tree_pool_begin_pass(struct tree_pool *pool);

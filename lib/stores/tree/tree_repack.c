@@ -28,8 +28,7 @@ static void copy_entries(struct repack_step *step, struct tree_leaf *leaf)
 		step->size += VISIT_COST;
 		if (entry->slab_offset != 0 || entry->references > 1 || size > MOVED_MAX)
 			continue;
-		leaf->entry[i] = tree_pool_entry(step->pool, tree_entry_key(entry), tree_entry_value(entry),
-			tree_entry_tag(entry));
+		leaf->entry[i] = tree_pool_copy(step->pool, entry);
 		*(struct tree_entry **)queue_put(&step->old, sizeof(struct tree_entry *)) = entry;
 		step->size += size;
 	}

@@ -13,14 +13,24 @@
 
 enum gate { CLOSED, OPEN }; /* CLOSED: the commands of level 0, which old logs contain */
 
-static int open_queue(void **state)
+static int open_with_capacity(void **state, uint64_t capacity)
 {
 	struct replicas *r = memory_new(sizeof *r);
 
-	replicas_open(r, &(struct collection_shape){.kind = COLLECTION_PQUEUE, .capacity = 2});
+	replicas_open(r, &(struct collection_shape){.kind = COLLECTION_PQUEUE, .capacity = capacity});
 	r->holds = true;
 	*state = r;
 	return 0;
+}
+
+static int open_queue(void **state)
+{
+	return open_with_capacity(state, 2);
+}
+
+static int open_unbounded(void **state)
+{
+	return open_with_capacity(state, 0);
 }
 
 static int close_queue(void **state)
@@ -184,6 +194,79 @@ static void a_sample_restores_only_the_ages_of_its_jobs(void **state)
 	buffer_fini(&sample);
 }
 
+static void jobs_of_any_age_may_leave_first(void **state)
+{
+	struct replicas *r = *state;
+	const char *const pushed[] = {"a", "b", "c", "d", "e", "f"}, *const removed[] = {"b", "e", "a", "f", "c", "d"};
+	const uint64_t ages[] = {9000, 9000, 7000, 7000, 6000, 0};
+
+	for (size_t i = 0; i < 6; i++) {
+		r->state.ops->set_time(r->state.self, 1000 + 1000 * (msec)i);
+		push(r, CLOSED, pushed[i], 0);
+	}
+	r->state.ops->set_time(r->state.self, 10000);
+	for (size_t i = 0; i < 6; i++) {
+		pqueue_remove(&r->command, T(removed[i]));
+		propose(r, CLOSED);
+		assert_int_equal(figures_of(r).jobs_age, ages[i]);
+	}
+}
+
+/* Jobs k0000 to k4999 have an attempt each, and the odd ones await their retry. k2001 is new, and k3001 has failed. */
+static void push_retries(struct replicas *r)
+{
+	struct buffer jobs = {0};
+	char key[8];
+
+	for (unsigned i = 0; i < 5000; i++) {
+		struct pqueue_job_state job = {.attempts = i != 2001, .is_failed = i == 3001};
+
+		job.delay = i % 2 == 1 && job.attempts > 0 && !job.is_failed ? 60000 : 0;
+		snprintf(key, sizeof key, "k%04u", i);
+		pqueue_job_put(&jobs, &(struct pqueue_entry){.key = T(key)}, &job);
+	}
+	pqueue_push_jobs(&r->command, buffer_bytes(&jobs));
+	buffer_fini(&jobs);
+	assert_int_equal(propose(r, OPEN), 5000);
+}
+
+/* key: NULL if the claim must get no job. */
+static void assert_claims(struct replicas *r, uint8_t worker, enum worker_yield yield, bool highest, const char *key)
+{
+	struct lease_take take = {.holder.byte[8] = worker, .highest = highest};
+
+	pqueue_tag_holder(&take.holder, yield);
+	lease_claim(&r->command, &take, false);
+	propose(r, OPEN);
+	assert_int_equal(r->result.values, key != NULL ? 3 : 0);
+	if (key != NULL)
+		assert_bytes(r->result.value[1], key);
+}
+
+static void single_jobs_are_found_among_thousands_of_retries(void **state)
+{
+	struct replicas *r = *state;
+	struct bytes rest, item;
+
+	push_retries(r);
+	assert_claims(r, 1, YIELD_NOTHING, false, "k0000");
+	assert_claims(r, 2, YIELD_RETRIES, false, "k2001");
+	assert_claims(r, 3, YIELD_RETRIES, true, NULL);
+	push(r, OPEN, "k1000", 0);
+	assert_claims(r, 3, YIELD_RETRIES, true, "k1000");
+	assert_int_equal(figures_of(r).jobs_running, 3);
+	assert_int_equal(figures_of(r).jobs_retrying, 2498);
+	lease_list(&r->command, true, T(""));
+	assert_int_equal(replicas_ask(r), OUTCOME_DONE);
+	rest = r->result.value[0];
+	for (int i = 0; i < 5; i++) {
+		assert_true(sequence_next(&rest, &item));
+		if (i == PART_KEY)
+			assert_bytes(item, "k3001");
+	}
+	assert_int_equal(rest.size, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_queue, close_queue)
 
 int main(void)
@@ -193,6 +276,8 @@ int main(void)
 		TEST(a_crash_counts_only_against_a_job_that_ran_alone),
 		TEST(a_stored_delay_keeps_its_remaining_time_beside_a_due_time),
 		TEST(a_sample_restores_only_the_ages_of_its_jobs),
+		cmocka_unit_test_setup_teardown(jobs_of_any_age_may_leave_first, open_unbounded, close_queue),
+		cmocka_unit_test_setup_teardown(single_jobs_are_found_among_thousands_of_retries, open_unbounded, close_queue),
 		TEST(the_age_is_that_of_the_oldest_ready_job),
 	};
 

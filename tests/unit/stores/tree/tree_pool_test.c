@@ -20,14 +20,14 @@
 #define STEP 7919 /* coprime to COUNT */
 #define LONGEST 1100
 
-/* The value is `size` times the low byte of its size. */
+/* The value is `size` times the low byte of its size, and the mark is the size modulo 8. */
 static void put(struct tree *tree, uint32_t number, size_t size)
 {
 	uint8_t key[4], value[LONGEST];
 
 	bytes_put_be32(key, number);
 	memset(value, (int)(size % 256), size);
-	tree_entry_drop(tree_put(tree, bytes_of(key, sizeof key), bytes_of(value, size)));
+	tree_entry_drop(tree_put_marked(tree, bytes_of(key, sizeof key), bytes_of(value, size), (unsigned)(size % 8)));
 }
 
 static struct tree_entry *take(struct tree *tree, uint32_t number)
@@ -75,6 +75,7 @@ static void assert_content(const struct tree *tree, const uint16_t *size)
 		memset(value, size[i] % 256, size[i]);
 		assert_int_equal(bytes_get_be32(entry->data), i);
 		assert_true(bytes_equal(tree_entry_value(entry), bytes_of(value, size[i])));
+		assert_int_equal(entry->mark, size[i] % 8);
 	}
 	assert_null(tree_next(&cursor));
 }

@@ -599,6 +599,84 @@ static void a_snapshot_releases_what_was_read_while_its_tree_changes(void **stat
 	tree_fini(&tree);
 }
 
+/* The model has the mark of each key, or NO_MARK for an absent key. */
+enum { MARKED_KEYS = 2500, NO_MARK = 8 };
+
+static void assert_finds_marks(const struct tree *tree, const uint8_t *mark, unsigned marks, uint32_t from)
+{
+	uint8_t text[4];
+	struct tree_cursor cursor = tree_seek(tree, tree_rank(tree, number(from, text)));
+	const struct tree_entry *last = NULL;
+
+	for (uint32_t i = 0; i < MARKED_KEYS; i++) {
+		if (!(TREE_MARK(mark[i]) & marks))
+			continue;
+		last = tree_get(tree, number(i, text));
+		if (i >= from)
+			assert_ptr_equal(tree_next_marked(&cursor, marks), last);
+	}
+	assert_null(tree_next_marked(&cursor, marks));
+	assert_ptr_equal(tree_last_marked(tree, marks), last);
+	tree_check(tree);
+}
+
+static void searches_by_mark_follow_changes_and_snapshots(void **state)
+{
+	static uint8_t mark[MARKED_KEYS], frozen[MARKED_KEYS];
+	struct tree tree = {0}, snapshot = {0};
+	uint8_t text[4];
+	struct rng rng;
+
+	(void)state;
+	rng_init(&rng, 1);
+	memset(mark, NO_MARK, sizeof mark);
+	memset(frozen, NO_MARK, sizeof frozen);
+	for (uint32_t i = 0; i < 16000; i++) {
+		uint32_t key = i < MARKED_KEYS ? i : (uint32_t)rng_below(&rng, MARKED_KEYS);
+		bool removes = rng_below(&rng, 10) < (i / 6000 == 1 ? 9 : 1);
+
+		mark[key] = (uint8_t)(removes ? NO_MARK : rng_below(&rng, 50) == 0 ? rng_below(&rng, NO_MARK) : 0);
+		tree_entry_drop(removes ? tree_remove(&tree, number(key, text))
+					: tree_put_marked(&tree, number(key, text), bytes_of(NULL, 0), mark[key]));
+		if (i % 10 == 0)
+			assert_finds_marks(&tree, mark, (unsigned)rng_below(&rng, 128) * 2, key);
+		if (i % 500 != 0)
+			continue;
+		assert_finds_marks(&snapshot, frozen, TREE_MARK(i / 500 % NO_MARK), 0);
+		assert_digest_is_of_content(&tree);
+		tree_fini(&snapshot);
+		snapshot = tree_snapshot(&tree);
+		memcpy(frozen, mark, sizeof frozen);
+	}
+	tree_fini(&snapshot);
+	tree_fini(&tree);
+}
+
+static size_t leaves_to_search(struct tree_node *node, unsigned marks)
+{
+	size_t count = node->height == 0 && (node->marks & marks);
+
+	for (size_t i = 0; node->height > 0 && (node->marks & marks) && i < node->used; i++)
+		count += leaves_to_search(tree_branch_of(node)->child[i], marks);
+	return count;
+}
+
+static void a_second_search_by_mark_visits_only_the_changed_leaves(void **state)
+{
+	struct tree tree = {0};
+
+	(void)state;
+	for (uint32_t i = 0; i < 10000; i++)
+		put_number(&tree, i, 0);
+	struct tree_cursor cursor = tree_seek(&tree, 0);
+
+	assert_null(tree_next_marked(&cursor, TREE_MARK(1)));
+	assert_int_equal(leaves_to_search(tree.root, TREE_MARK(1)), 0);
+	put_number(&tree, 5000, 1);
+	assert_int_equal(leaves_to_search(tree.root, TREE_MARK(1)), 1);
+	tree_fini(&tree);
+}
+
 static struct id digest_of(const char *const *values, size_t count)
 {
 	struct tree tree = {0};
@@ -676,6 +754,8 @@ int main(void)
 		cmocka_unit_test(random_changes_across_the_cache_limit_keep_the_digest),
 		cmocka_unit_test(a_large_tree_leaves_little_to_its_next_digest),
 		cmocka_unit_test(digest_is_that_of_earlier_versions),
+		cmocka_unit_test(searches_by_mark_follow_changes_and_snapshots),
+		cmocka_unit_test(a_second_search_by_mark_visits_only_the_changed_leaves),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),
 		cmocka_unit_test(bases_of_the_digest_have_full_order),
 	};

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The StatefulSet of mosaik-operations(7), in namespaces. tests/soak/volumes replaces all volumes by default.
+# The StatefulSet of cmd/package/kubernetes.yml, in namespaces. tests/soak/volumes replaces all volumes by default.
 # tests/run: long
 load helper
 

@@ -81,6 +81,21 @@ lose_wal() {
 	grep -q "cannot write to 'd'" a.err
 }
 
+@test "a new store has a small write-ahead log" {
+	replicas map bank a -- --data d
+	mosaik-map put bank first 1
+	[ "$(stat -c %s d/*/wal)" = 32768 ]
+}
+
+@test "the stored sample of a small write-ahead log opens" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/small-wal-1.tar.gz" --no-same-owner
+	[ "$(stat -c %s data/*/wal)" = 32768 ]
+	[ "$(grep -la blue data/*/{wal,data.mdb})" = "$(echo data/*/wal)" ]
+	use_sample_network stored
+	replicas map m a -- --data data
+	[ "$(mosaik-map ls m)" = $'first\tred\nlast\tblue' ]
+}
+
 @test "the parents of a new data directory are synced" {
 	needs_strace
 	mkfifo silence

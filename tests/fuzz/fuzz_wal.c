@@ -11,9 +11,10 @@
 #include "core/base/checksum.h"
 #include "disk/raftlog/store_wal.h"
 
-#define SALT 5
 #define TRANSACTION 6
 #define SECTORS_MAX 16
+
+static const struct store_wal_id wal_id = {.salt = 5, .size = STORE_WAL_SMALL};
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -37,12 +38,12 @@ static void check(const char *directory)
 	struct store_wal wal;
 	bool is_damaged;
 
-	ASSERT(store_wal_open(directory, SALT, TRANSACTION, &wal, &is_damaged) == 0);
+	ASSERT(store_wal_open(directory, wal_id, TRANSACTION, &wal, &is_damaged) == 0);
 	ASSERT(wal.used <= SECTORS_MAX && store_wal_read(&wal, &before) == 0);
 	if (!is_damaged) {
 		ASSERT(store_wal_append(&wal, bytes_of_text("new")) == 0);
 		store_wal_close(&wal);
-		ASSERT(store_wal_open(directory, SALT, TRANSACTION, &wal, &is_damaged) == 0 && !is_damaged);
+		ASSERT(store_wal_open(directory, wal_id, TRANSACTION, &wal, &is_damaged) == 0 && !is_damaged);
 		ASSERT(store_wal_read(&wal, &after) == 0 && after.size == before.size + 3);
 		ASSERT(before.size == 0 || memcmp(before.data, after.data, before.size) == 0);
 	}
@@ -59,7 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size > (size_t)SECTORS_MAX * STORE_WAL_SECTOR)
 		return 0;
 	ASSERT(mkdtemp(directory));
-	ASSERT(store_wal_create(directory, SALT, &wal) == 0);
+	ASSERT(store_wal_create(directory, wal_id, &wal) == 0);
 	overwrite(wal.fd, data, size);
 	store_wal_close(&wal);
 	check(directory);

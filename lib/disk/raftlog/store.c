@@ -71,6 +71,7 @@ struct store {
 	int broken;                      /* why one of these two failed: the answer to the next request */
 	bool is_missing;                 /* the last result of store_is_missing */
 	bool is_replicated;
+	bool allows_small_wal;           /* copied to `file` before the thread takes that */
 	bool closing;                    /* in any phase; it takes effect when the thread has finished */
 	size_t keepers;                  /* calls of store_keep_locked without their store_drop */
 	size_t *close_counter;           /* see store_close_counted; may be NULL */
@@ -332,6 +333,7 @@ static void start_work(struct store *store)
 	store->result = store->busy.count > 0 ? store->refusal : 0;
 	store->writes_commit = store->is_commit_due;
 	store->busy_commit = store->commit;
+	store->file.allows_small_wal = store->allows_small_wal;
 	store->is_commit_due = false;
 	thread_pool_submit(store->options.loop, &store->work, in_thread, after_thread, store);
 }
@@ -472,6 +474,11 @@ void store_refuse_writes(struct store *store, int error)
 void store_set_replicated(struct store *store, bool is_replicated)
 {
 	store->is_replicated = is_replicated;
+}
+
+void store_allow_small_wal(struct store *store, bool is_allowed)
+{
+	store->allows_small_wal = is_allowed;
 }
 
 bool store_is_missing(struct store *store)

@@ -88,6 +88,11 @@ void store_refuse_writes(struct store *store, int error);
 /* While other members exist, a store whose files are overwritten with an earlier copy is damaged at its next start. */
 void store_set_replicated(struct store *store, bool is_replicated);
 /*
+ * Lets new write-ahead logs start small. Version 0.8 refuses a store with such a log as newer, unless it was closed cleanly.
+ * The default is false.
+ */
+void store_allow_small_wal(struct store *store, bool is_allowed);
+/*
  * Whether its files were removed or replaced. During a write, which checks that itself, the previous result is returned.
  * If only the write-ahead log is gone, this starts to save its entries from the open file, and returns true if that failed.
  */

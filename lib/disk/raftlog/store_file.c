@@ -454,6 +454,7 @@ static int open_again(struct store_file *file)
 		return MDB_CORRUPTED;
 	}
 	again.is_in_doubt = true;
+	again.allows_small_wal = file->allows_small_wal;
 	memory_free(file->directory);
 	*file = again;
 	return 0;
@@ -573,9 +574,11 @@ int store_file_write(struct store_file *file, struct persist *const *request, si
 	/* The owner's record must stop naming an unusable log before a later write can create a new one. */
 	if (file->is_wal_lost || !file->wal.is_open || !store_wal_is_in_place(&file->wal, file->directory))
 		return write_or_grow(file, request, count, 0);
-	if (store_is_recent(file, request, count) && store_append_recent(file, request, count))
+	if (!store_is_recent(file, request, count))
+		return write_or_grow(file, request, count, file->salt);
+	if (store_append_recent(file, request, count))
 		return 0;
-	return write_or_grow(file, request, count, file->salt);
+	return write_or_grow(file, request, count, store_plan_larger_wal(file) ? 0 : file->salt);
 }
 
 int store_file_settle(struct store_file *file)
@@ -848,6 +851,7 @@ int store_file_compact(struct store_file *file, const struct id *group, const st
 	error = directory_sync(file->directory);
 	if (error == 0)
 		error = store_file_open(file->directory, &compact);
+	compact.allows_small_wal = file->allows_small_wal;
 	store_file_close(file);
 	if (error == 0)
 		*file = compact;

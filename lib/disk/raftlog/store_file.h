@@ -7,6 +7,7 @@
  *                                       [2, group, peer, salt]: recent.log may have entries. Only earlier versions write it
  *                                       [3, group, peer, salt, needs]: unless the salt is 0, the write-ahead log must exist;
  *                                       needs: the capabilities (wire/skill.h) that a reader must have
+ *                                       [4, group, peer, salt, needs, size]: the same, and the log has this smaller size
  *             "hard"                    [lineage, incarnation, term, vote peer, vote incarnation, had three]
  *             "tail"                    [transaction, last index]
  *             "snapshot"                [index, term, position, chain, configuration, its index, chunks, root]
@@ -36,6 +37,9 @@ struct store_file {
 	uint64_t salt;                   /* of the owner's record; 0: it has none */
 	uint64_t needs;                  /* of the owner's record */
 	struct store_wal wal;
+	bool allows_small_wal;           /* set by the owner; see store_allow_small_wal */
+	bool needs_large_wal;            /* a small one has filled up quickly */
+	uint64_t wal_emptied_at;         /* nanoseconds of uv_hrtime */
 	size_t cached;                   /* bytes that the last transaction left in LMDB's cache of pages; an estimate */
 	struct store_wal_legacy recent;      /* owner format 2, until the first transaction */
 	bool is_wal_lost;                /* the write-ahead log is missing or damaged. The next write accepts the loss */

@@ -11,6 +11,7 @@
 #define STORE_FORMAT 1
 #define STORE_FORMAT_RECENT 2            /* not all is in this file: earlier releases must leave it alone */
 #define STORE_FORMAT_WAL 3               /* the same with store_wal.h, or the content needs a capability */
+#define STORE_FORMAT_SMALL_WAL 4         /* the same with a log of STORE_WAL_SMALL; only until a clean stop */
 /* Capabilities that the owner's record lists. Versions that know only formats 1 and 2 would misread their log entries. */
 #define STORE_NEEDS (SKILLS_OF_0_8 | level_markers(level_latest()))   /* earlier releases stored more than markers */
 #define STORE_SUM_SIZE 8
@@ -44,6 +45,7 @@ struct store_owner {
 	struct id group, peer;
 	uint64_t salt;                   /* 0: none */
 	uint64_t needs;                  /* a subset of STORE_NEEDS */
+	bool has_small_wal;              /* read in format 4; store_owner_put takes the size from the open log */
 	bool has_recent;                 /* read in format 2 */
 };
 
@@ -57,6 +59,8 @@ int store_find_recent(struct store_file *file);
 void store_close_recent(struct store_file *file);
 /* Creates the write-ahead log, which the next transaction must name. Returns its salt, or 0 if it cannot be created. */
 uint64_t store_create_wal(struct store_file *file);
+/* For a write that the open log had no room for. Returns whether to replace the log, in which case the next one is large. */
+bool store_plan_larger_wal(struct store_file *file);
 int store_read_recent(const struct store_file *file, struct buffer *out);   /* appends the entries that LMDB's log lacks */
 bool store_is_recent(const struct store_file *file, struct persist *const *request, size_t count);   /* only a few entries */
 bool store_append_recent(struct store_file *file, struct persist *const *request, size_t count);     /* false: to be written elsewhere */

@@ -3,13 +3,17 @@
  *
  * An LMDB transaction needs two syncs, one for the data pages and one for the meta page, and a leader would wait for both on
  * every command. Requests that only append entries therefore go to store_wal.h. The next transaction checkpoints them.
+ *
+ * The log would be most of an idle store's disk space. So it starts small, and is replaced if checkpoints are frequent.
  */
 #include "disk/raftlog/store_file_internal.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "io/keys/key.h"
 #include "io/os/directory.h"
@@ -17,21 +21,25 @@
 #define ENTRY_HEAD 12
 #define WAL_WRITE_MAX ((size_t)64 << 10)   /* bytes; larger writes go straight to LMDB, as writing them twice gains little */
 #define WAL_PAUSE 256        /* writes between two attempts to create the write-ahead log */
+#define GROW_WITHIN (UINT64_C(60) * 1000 * 1000 * 1000)   /* nanoseconds in which a small log must fill up */
+#define GROW_ROOM (UINT64_C(64) << 20)     /* free bytes; more than the reserve of streams, which a log must not use up */
 
 /* ---- the owner record ---- */
 
 void store_owner_get(struct cbor *in, struct store_owner *out)
 {
-	size_t items = cbor_array(in, 5);
+	size_t items = cbor_array(in, 6);
 	uint64_t format = cbor_uint(in);
 
-	*out = (struct store_owner){.has_recent = format == STORE_FORMAT_RECENT};
+	*out = (struct store_owner){.has_recent = format == STORE_FORMAT_RECENT, .has_small_wal = items == 6};
 	out->group = cbor_id(in);
 	out->peer = cbor_id(in);
 	if (items >= 4)
 		out->salt = cbor_uint(in);
 	if (items >= 5)
 		out->needs = cbor_uint(in);
+	if (items >= 6 && (cbor_uint(in) != STORE_WAL_SMALL || out->salt == 0))
+		cbor_fail(in);
 	/* Each format has one item more than the previous one. */
 	if (items < 3 || format != items - 2 || (out->has_recent && out->salt == 0) || (out->needs & ~STORE_NEEDS) != 0)
 		cbor_fail(in);
@@ -41,17 +49,21 @@ int store_owner_put(MDB_txn *txn, const struct store_file *file, const struct st
 {
 	MDB_val key = store_text_key(STORE_KEY_OWNER);
 	bool is_plain = owner->salt == 0 && owner->needs == 0;
+	bool has_small_wal = owner->salt != 0 && file->wal.id.size == STORE_WAL_SMALL;
+	unsigned format = has_small_wal ? STORE_FORMAT_SMALL_WAL : is_plain ? STORE_FORMAT : STORE_FORMAT_WAL;
 	struct buffer value = {0};
 	int error;
 
-	cbor_put_array(&value, is_plain ? 3 : 5);
-	cbor_put_uint(&value, is_plain ? STORE_FORMAT : STORE_FORMAT_WAL);
+	cbor_put_array(&value, format + 2);
+	cbor_put_uint(&value, format);
 	cbor_put_id(&value, &owner->group);
 	cbor_put_id(&value, &owner->peer);
 	if (!is_plain) {
 		cbor_put_uint(&value, owner->salt);
 		cbor_put_uint(&value, owner->needs);
 	}
+	if (has_small_wal)
+		cbor_put_uint(&value, STORE_WAL_SMALL);
 	error = store_put_checked(txn, file->state, &key, buffer_bytes(&value), 0);
 	buffer_fini(&value);
 	return error;
@@ -134,8 +146,10 @@ static int open_recent(struct store_file *file)
 	file->needs = owner.needs;
 	if (owner.salt == 0)
 		return 0;
+	const struct store_wal_id id = {owner.salt, owner.has_small_wal ? STORE_WAL_SMALL : STORE_WAL_SIZE};
+
 	if (!owner.has_recent)
-		return store_wal_open(file->directory, owner.salt, transaction, &file->wal, &file->is_wal_lost);
+		return store_wal_open(file->directory, id, transaction, &file->wal, &file->is_wal_lost);
 	error = store_wal_legacy_read(file->directory, owner.salt, transaction, &file->recent);
 	file->is_wal_lost = file->recent.is_damaged;
 	return error;
@@ -160,6 +174,7 @@ void store_close_recent(struct store_file *file)
 
 uint64_t store_create_wal(struct store_file *file)
 {
+	const size_t size = file->allows_small_wal && !file->needs_large_wal ? STORE_WAL_SMALL : STORE_WAL_SIZE;
 	uint64_t salt;
 
 	if (file->wal_pause > 0) {
@@ -167,10 +182,21 @@ uint64_t store_create_wal(struct store_file *file)
 		return 0;
 	}
 	key_entropy(&salt, sizeof salt);
-	if (store_wal_create(file->directory, salt | 1, &file->wal) == 0)
-		return file->wal.salt;
+	if (store_wal_create(file->directory, (struct store_wal_id){salt | 1, size}, &file->wal) == 0)
+		return file->wal.id.salt;
 	file->wal_pause = WAL_PAUSE;
+	file->needs_large_wal = false;
 	return 0;
+}
+
+bool store_plan_larger_wal(struct store_file *file)
+{
+	struct statvfs disk;
+
+	if (file->wal.id.size != STORE_WAL_SMALL || uv_hrtime() - file->wal_emptied_at > GROW_WITHIN)
+		return false;
+	file->needs_large_wal = statvfs(file->directory, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize >= GROW_ROOM;
+	return file->needs_large_wal;
 }
 
 int store_read_recent(const struct store_file *file, struct buffer *out)
@@ -265,6 +291,7 @@ void store_begin_recent(struct store_file *file, uint64_t salt, uint64_t transac
 		(void)directory_sync(file->directory);
 	file->salt = salt;
 	file->is_wal_lost = false;
+	file->wal_emptied_at = uv_hrtime();
 	if (salt == 0)
 		store_close_recent(file);
 	else

@@ -14,13 +14,14 @@
 #include "io/os/directory.h"
 #include "io/os/file.h"
 
-#define SECTORS (STORE_WAL_SIZE / STORE_WAL_SECTOR)
+#define SECTORS_MAX (STORE_WAL_SIZE / STORE_WAL_SECTOR)
 #define PAYLOAD (STORE_WAL_SECTOR - STORE_WAL_HEADER)   /* bytes of a record in one sector */
 #define SUM_SIZE 8
 /* Bytes. The kernel caches one large write as one large folio, and then visits all its blocks for every small append. */
 #define FORMAT_STEP 16384
 
-static_assert(SECTORS <= UINT16_MAX, "a header has two bytes for the number of a sector");
+static_assert(STORE_WAL_SIZE % FORMAT_STEP == 0 && STORE_WAL_SMALL % FORMAT_STEP == 0, "a log is formatted in whole steps");
+static_assert(SECTORS_MAX <= UINT16_MAX, "a header has two bytes for the number of a sector");
 
 /* The part of a header that all sectors of one record share. A sector that was never used has only the salt. */
 struct wal_record {
@@ -49,7 +50,7 @@ static void append_sector(struct buffer *out, const struct wal_record *record, s
 {
 	uint8_t *sector = buffer_extend(out, STORE_WAL_SECTOR);
 
-	ASSERT(part.size <= PAYLOAD && number < SECTORS);
+	ASSERT(part.size <= PAYLOAD && number < SECTORS_MAX);
 	memset(sector, 0, STORE_WAL_SECTOR);
 	bytes_put_be64(sector + 8, record->salt);
 	bytes_put_be64(sector + 16, record->transaction);
@@ -77,7 +78,7 @@ static bool decode_sector(const struct store_wal *wal, struct bytes file, size_t
 		.size = bytes_get_be32(sector + 32),
 		.first = (uint16_t)(numbers >> 16)};
 	return bytes_get_be64(sector) == checksum64(bytes_of(sector + SUM_SIZE, STORE_WAL_SECTOR - SUM_SIZE)) &&
-		out->salt == wal->salt && (numbers & UINT16_MAX) == number;
+		out->salt == wal->id.salt && (numbers & UINT16_MAX) == number;
 }
 
 /* ---- records ---- */
@@ -118,7 +119,7 @@ static size_t scan_records(const struct store_wal *wal, struct bytes file, struc
 
 static bool has_damage(const struct store_wal *wal, struct bytes file)
 {
-	for (size_t number = 0; number < SECTORS; number++) {
+	for (size_t number = 0; number < wal->id.size / STORE_WAL_SECTOR; number++) {
 		struct wal_record record;
 
 		if (!decode_sector(wal, file, number, &record))
@@ -174,33 +175,33 @@ static int write_sectors(int fd, size_t first, struct buffer *sectors)
 	return error;
 }
 
-static int format(int fd, uint64_t salt)
+static int format(int fd, struct store_wal_id id)
 {
 	const size_t step = FORMAT_STEP / STORE_WAL_SECTOR;
-	int error = ftruncate(fd, (off_t)STORE_WAL_SIZE) == 0 ? 0 : errno;
+	int error = ftruncate(fd, (off_t)id.size) == 0 ? 0 : errno;
 
-	for (size_t first = 0; first < SECTORS && error == 0; first += step) {
+	for (size_t first = 0; first < id.size / STORE_WAL_SECTOR && error == 0; first += step) {
 		struct buffer sectors = {0};
 
 		for (size_t number = first; number < first + step; number++)
-			append_sector(&sectors, &(struct wal_record){.salt = salt}, number, (struct bytes){0});
+			append_sector(&sectors, &(struct wal_record){.salt = id.salt}, number, (struct bytes){0});
 		error = write_sectors(fd, first, &sectors);
 	}
 	return error == 0 && fdatasync(fd) != 0 ? errno : error;
 }
 
-int store_wal_create(const char *directory, uint64_t salt, struct store_wal *out)
+int store_wal_create(const char *directory, struct store_wal_id id, struct store_wal *out)
 {
 	char path[PATH_MAX];
 	int fd, error = path_of(directory, path);
 
-	ASSERT(salt != 0);
+	ASSERT(id.salt != 0 && (id.size == STORE_WAL_SIZE || id.size == STORE_WAL_SMALL));
 	if (error != 0)
 		return error;
 	fd = open_log(path, O_CREAT);
 	if (fd < 0)
 		return errno;
-	error = format(fd, salt);
+	error = format(fd, id);
 	if (error == 0)
 		error = directory_sync(directory);
 	if (error != 0) {
@@ -208,13 +209,13 @@ int store_wal_create(const char *directory, uint64_t salt, struct store_wal *out
 		(void)unlink(path);
 		return error;
 	}
-	*out = (struct store_wal){.is_open = true, .fd = fd, .inode = inode_of(fd), .salt = salt};
+	*out = (struct store_wal){.is_open = true, .fd = fd, .inode = inode_of(fd), .id = id};
 	return 0;
 }
 
-int store_wal_open(const char *directory, uint64_t salt, uint64_t transaction, struct store_wal *out, bool *is_damaged)
+int store_wal_open(const char *directory, struct store_wal_id id, uint64_t transaction, struct store_wal *out, bool *is_damaged)
 {
-	struct store_wal wal = {.is_open = true, .salt = salt, .transaction = transaction};
+	struct store_wal wal = {.is_open = true, .id = id, .transaction = transaction};
 	struct buffer file = {0};
 	char path[PATH_MAX];
 	int error = path_of(directory, path);
@@ -227,7 +228,7 @@ int store_wal_open(const char *directory, uint64_t salt, uint64_t transaction, s
 	if (wal.fd < 0)
 		return errno == ENOENT ? 0 : errno;
 	wal.inode = inode_of(wal.fd);
-	error = read_start(wal.fd, STORE_WAL_SIZE, &file);
+	error = read_start(wal.fd, id.size, &file);
 	if (error == 0) {
 		wal.used = scan_records(&wal, buffer_bytes(&file), NULL);
 		*is_damaged = has_damage(&wal, buffer_bytes(&file));
@@ -256,7 +257,7 @@ bool store_wal_is_in_place(const struct store_wal *wal, const char *directory)
 	char path[PATH_MAX];
 
 	return path_of(directory, path) == 0 && file_inode_at(AT_FDCWD, path, &named) == 0 && named.number == wal->inode &&
-		named.size == (off_t)STORE_WAL_SIZE;
+		named.size == (off_t)wal->id.size;
 }
 
 bool store_wal_was_rewound(const struct store_wal *wal)
@@ -269,17 +270,17 @@ bool store_wal_was_rewound(const struct store_wal *wal)
 	size = pread(wal->fd, sector, sizeof sector, (off_t)((wal->used - 1) * STORE_WAL_SECTOR));
 	if (size != (ssize_t)sizeof sector)
 		return size >= 0; /* cp(1) truncates the file before it writes; store_wal_read reports I/O errors */
-	return bytes_get_be64(sector + 8) != wal->salt || bytes_get_be64(sector + 16) != wal->transaction;
+	return bytes_get_be64(sector + 8) != wal->id.salt || bytes_get_be64(sector + 16) != wal->transaction;
 }
 
 bool store_wal_has_room(const struct store_wal *wal, size_t record_size)
 {
-	return wal->is_open && record_size <= (SECTORS - wal->used) * PAYLOAD;
+	return wal->is_open && record_size <= (wal->id.size / STORE_WAL_SECTOR - wal->used) * PAYLOAD;
 }
 
 int store_wal_append(struct store_wal *wal, struct bytes record)
 {
-	const struct wal_record header = {.salt = wal->salt,
+	const struct wal_record header = {.salt = wal->id.salt,
 		.transaction = wal->transaction,
 		.checksum = checksum64(record),
 		.size = (uint32_t)record.size,

@@ -25,13 +25,20 @@
 #define STORE_WAL_SECTOR 512                /* bytes */
 #define STORE_WAL_HEADER 40                 /* bytes at the start of each sector */
 #define STORE_WAL_SIZE ((size_t)512 << 10)  /* bytes */
+#define STORE_WAL_SMALL ((size_t)32 << 10)  /* bytes; the other possible size */
+
+/* What LMDB's owner record stores about the log. */
+struct store_wal_id {
+	uint64_t salt;          /* random, never 0 */
+	size_t size;            /* bytes of the file */
+};
 
 /* A zero-initialised log is closed and empty. */
 struct store_wal {
 	bool is_open;
 	int fd;
 	uint64_t inode;         /* of fd */
-	uint64_t salt;          /* random, never 0; also stored in LMDB's owner record */
+	struct store_wal_id id;
 	uint64_t transaction;   /* id of the LMDB transaction that the current records follow */
 	size_t used;            /* sectors that hold current records */
 };
@@ -40,13 +47,14 @@ struct store_wal {
  * Creates an empty log, or overwrites the existing one, and syncs the file and its directory. After an error there is no such
  * file. Call store_wal_restart before the first append.
  */
-int store_wal_create(const char *directory, uint64_t salt, struct store_wal *out);
+int store_wal_create(const char *directory, struct store_wal_id id, struct store_wal *out);
 
 /*
  * Opens the log and finds its current records. If *is_damaged is set, acknowledged records may be missing. The records before
  * the damage can still be read then, but nothing may be appended.
  */
-int store_wal_open(const char *directory, uint64_t salt, uint64_t transaction, struct store_wal *out, bool *is_damaged);
+int store_wal_open(const char *directory, struct store_wal_id id, uint64_t transaction, struct store_wal *out,
+	bool *is_damaged);
 void store_wal_close(struct store_wal *wal);
 
 /* Returns false if the open file was removed, replaced or resized. */

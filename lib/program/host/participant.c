@@ -24,7 +24,9 @@
 #include "program/session/refusal.h"
 #include "program/session/session_stats.h"
 #include "program/options/shared_key.h"
+#include "consensus/member/group_gate.h"
 #include "consensus/member/group_role.h"
+#include "core/wire/level.h"
 #include "stores/locks/lock_list.h"
 #include "stores/locks/lock_state.h"
 #include "mesh/discovery/pool_note.h"
@@ -412,6 +414,18 @@ static void on_other_name(struct participant *participant, msec now, enum error 
 	}
 }
 
+static void persist(struct participant *participant, struct persist *request)
+{
+	const struct group *group = participant->group;
+
+	if (!participant->store) {
+		persist_free(request);
+		return;
+	}
+	store_allow_small_wal(participant->store, group && group_gate_level(group) >= level_needed(SKILL_V0_9));
+	store_put(participant->store, request);
+}
+
 bool participant_fact(struct participant *participant, msec now, const struct node_fact *fact, struct group_fact *out)
 {
 	*out = (struct group_fact){.kind = GROUP_ROOM};
@@ -422,10 +436,7 @@ bool participant_fact(struct participant *participant, msec now, const struct no
 	if ((fact->kind != NODE_GROUP && fact->kind != NODE_GROUP_PERSIST) || !id_equal(&fact->group, &participant->id))
 		return false;
 	if (fact->kind == NODE_GROUP_PERSIST) {
-		if (participant->store)
-			store_put(participant->store, fact->persist);
-		else
-			persist_free(fact->persist);
+		persist(participant, fact->persist);
 		return true;
 	}
 	*out = fact->group_fact;

@@ -355,7 +355,7 @@ static uint64_t owner_format(const struct bench *bench)
 	assert_int_equal(mdb_txn_begin(file.env, NULL, MDB_RDONLY, &txn), 0);
 	assert_int_equal(mdb_get(txn, file.state, &key, &value), 0);
 	cbor_init(&in, bytes_of(value.mv_data, value.mv_size));
-	cbor_array(&in, 5);
+	cbor_array(&in, 6);
 	format = cbor_uint(&in);
 	mdb_txn_abort(txn);
 	store_file_close(&file);
@@ -404,6 +404,92 @@ static void an_entry_that_needs_a_new_capability_raises_the_format_permanently(v
 	remove_file(&bench, STORE_WAL_FILE);
 	expect_intact(&bench, 14);
 	bench_fini(&bench);
+}
+
+/* ---- small logs ---- */
+
+static size_t wal_size(const struct bench *bench)
+{
+	struct stat about;
+	char path[256];
+
+	file_path(bench, STORE_WAL_FILE, path);
+	assert_int_equal(stat(path, &about), 0);
+	return (size_t)about.st_size;
+}
+
+/* Creates a store with entries 1 to 10, of which 8 are in a small log. */
+static void begin_small(struct bench *bench)
+{
+	bench_init(bench);
+	store_allow_small_wal(bench->store, true);
+	put_entries(bench, 1, 1, 1);
+	for (uint64_t i = 2; i <= 10; i++)
+		put_plain(bench, i, 1, "recent");
+	assert_int_equal(wal_size(bench), STORE_WAL_SMALL);
+}
+
+static void a_small_log_has_its_own_format_until_a_clean_stop(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	begin_small(&bench);
+	bench_kill(&bench);
+	assert_int_equal(owner_format(&bench), STORE_FORMAT_SMALL_WAL);
+	expect_intact(&bench, 10);
+	bench_close(&bench);
+	assert_int_equal(owner_format(&bench), STORE_FORMAT);
+	expect_intact(&bench, 10);
+	put_plain(&bench, 11, 1, "creates a log without that permission");
+	bench_kill(&bench);
+	assert_int_equal(owner_format(&bench), STORE_FORMAT_WAL);
+	assert_int_equal(wal_size(&bench), STORE_WAL_SIZE);
+	expect_intact(&bench, 11);
+	bench_fini(&bench);
+}
+
+static void a_log_that_is_cut_to_a_smaller_size_is_damage(void **state)
+{
+	struct bench bench;
+	char path[256];
+
+	(void)state;
+	begin(&bench, 4);
+	bench_kill(&bench);
+	file_path(&bench, STORE_WAL_FILE, path);
+	assert_int_equal(truncate(path, STORE_WAL_SMALL), 0);
+	expect_lost_wal(&bench);
+
+	begin_small(&bench);
+	bench_kill(&bench);
+	file_path(&bench, STORE_WAL_FILE, path);
+	assert_int_equal(truncate(path, STORE_WAL_SMALL - STORE_WAL_SECTOR), 0);
+	expect_lost_wal(&bench);
+}
+
+/* Three such entries fit in the log, the fourth drops it, and the fifth creates the large one. */
+static void a_small_log_that_fills_up_grows_and_loses_nothing_at_any_step(void **state)
+{
+	static char text[8000];
+
+	(void)state;
+	memset(text, 'x', sizeof text - 1);
+	for (uint64_t last = 13; last <= 16; last++) {
+		struct bench bench;
+
+		begin_small(&bench);
+		for (uint64_t index = 11; index <= last; index++)
+			put_plain(&bench, index, 1, text);
+		assert_int_equal(wal_size(&bench), last < 15 ? STORE_WAL_SMALL : STORE_WAL_SIZE);
+		bench_kill(&bench);
+		expect_intact(&bench, last);
+		bench_again(&bench);
+		store_allow_small_wal(bench.store, true);
+		put_plain(&bench, last + 1, 1, "after a restart");
+		assert_int_equal(wal_size(&bench), STORE_WAL_SMALL);
+		bench_fini(&bench);
+	}
 }
 
 /* ---- random requests, checked against a model ---- */
@@ -541,6 +627,9 @@ int main(void)
 		cmocka_unit_test(a_store_whose_data_file_is_removed_acknowledges_nothing),
 		cmocka_unit_test(a_log_that_cannot_be_created_is_not_referred_to),
 		cmocka_unit_test(a_clean_stop_leaves_the_first_format),
+		cmocka_unit_test(a_small_log_has_its_own_format_until_a_clean_stop),
+		cmocka_unit_test(a_log_that_is_cut_to_a_smaller_size_is_damage),
+		cmocka_unit_test(a_small_log_that_fills_up_grows_and_loses_nothing_at_any_step),
 		cmocka_unit_test(an_entry_that_needs_a_new_capability_raises_the_format_permanently),
 		cmocka_unit_test(appending_does_not_change_the_access_time),
 		cmocka_unit_test(a_full_log_is_checkpointed_and_reused),

@@ -34,3 +34,30 @@ void node_lookup_start_early(struct node *node)
 {
 	exchange_start_early(node->exchange);
 }
+
+struct deferred_ask node_lookup_defer(struct node *node)
+{
+	node->asks++;
+	node->unfinished_asks++;
+	return (struct deferred_ask){node->asks_from};
+}
+
+/* An answer ends the round, and with it all requests that count in `asks`. */
+static bool is_awaited(const struct node *node, struct deferred_ask ask)
+{
+	return node->asks > 0 && node->asks_from == ask.round;
+}
+
+bool node_lookup_only_deferred_is_left(const struct node *node, struct deferred_ask ask)
+{
+	return is_awaited(node, ask) && node->asks == 1;
+}
+
+bool node_lookup_resume(struct node *node, struct deferred_ask ask)
+{
+	bool awaits = is_awaited(node, ask);
+
+	node->asks -= awaits;
+	node->unfinished_asks -= node->unfinished_asks > 0;
+	return awaits;
+}

@@ -19,4 +19,16 @@ struct blob *node_lookup_hello(const struct node *node, struct bytes query);
 /* For a new node whose user waits for the catalog: it requests that from its first neighbour without the usual delay. */
 void node_lookup_start_early(struct node *node);
 
+/*
+ * Counts a request that the guest sends later as open: NODE_LIST_FAILED waits for it, and so does node_asks_are_finished.
+ * The caller must pass the result to node_lookup_resume, and then send at least one request.
+ */
+struct deferred_ask {
+	link_id round;
+};
+struct deferred_ask node_lookup_defer(struct node *node);
+bool node_lookup_only_deferred_is_left(const struct node *node, struct deferred_ask ask); /* all others have failed */
+/* Returns whether an answer is still awaited. If so, use node_ask, and otherwise node_refresh_from. */
+bool node_lookup_resume(struct node *node, struct deferred_ask ask);
+
 #endif

@@ -23,6 +23,7 @@
 #include "io/runtime/relays.h"
 #include "io/runtime/runtime.h"
 #include "io/runtime/spin.h"
+#include "node/node_lookup.h"
 
 #define RUNTIME_SIGNALS 4        /* number of signals handled */
 #define RUNTIME_MDNS_MAX 16
@@ -71,6 +72,14 @@ struct runtime_nesting {
 	bool is_inner; /* stays set when the two are separated */
 	uv_poll_t *watcher; /* in the outer runtime: of the inner loop's descriptor */
 	msec due; /* in the outer runtime: when the inner loop must run even if that is not readable */
+};
+
+/* A brief client asks its first named peer before the others, which saves their handshakes if that peer is near. */
+struct head_start {
+	enum { HEAD_START_OVER, HEAD_START_UNUSED, HEAD_START_PROBING, HEAD_START_EXTENDED } phase;
+	msec until;
+	size_t deferred; /* the peers 1 to this number have yet to be asked */
+	struct deferred_ask ask; /* if `deferred` is not 0 */
 };
 
 struct runtime {
@@ -126,6 +135,7 @@ struct runtime {
 	bool only_discovering;                          /* those queries failed, but discovery is still running */
 	bool asked_one;     /* only the preferred local node was queried */
 	msec others_at;     /* when to query the other members */
+	struct head_start head_start;
 	size_t ask_more;    /* how many local nodes to query next */
 	msec ask_more_at;          /* when to query them if there is no reply */
 	msec ask_rest_at; /* when to query further addresses of large names; MSEC_NEVER: after a failure; 0: not at all */

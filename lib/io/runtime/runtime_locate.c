@@ -20,6 +20,8 @@
 #define MDNS_REDIAL 5000     /* msec between dials of mDNS results while we have no neighbour */
 #define ASK_AT_ONCE 3        /* members that a client queries first; without a reply, twice as many local ones */
 #define OTHERS_AFTER 100     /* msec of head start for the preferred local node */
+#define NEAR_WITHIN 5        /* msec for the first named peer to send a packet, which includes loading GnuTLS */
+#define NEAR_HEAD_START 20   /* further msec for a command to end with that peer alone */
 #define ASK_MORE_AFTER 500   /* msec between rounds */
 #define ASK_MOST 24          /* members in the last and largest round; at most 45 dials in total */
 #define ASK_REST_AFTER 250   /* msec between batches of the addresses of a large name */
@@ -53,6 +55,68 @@ static size_t ask_rest(struct runtime *runtime, msec now)
 	for (size_t i = 0; i < rest.count; i++)
 		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {rest.address[i]}});
 	return rest.count;
+}
+
+/* Each address of a name may be another node, and only some of them may be running. */
+static void ask_named(struct runtime *runtime, size_t peer, const struct dial *dial,
+	void (*ask)(struct node *node, msec now, const struct dial *dial))
+{
+	msec now = runtime_now(runtime);
+
+	if (!named_peers_is_set(runtime->named_peers, peer)) {
+		ask(runtime->node, now, dial);
+		return;
+	}
+	if (ask == node_ask && dial->count == DIAL_ADDRESSES_MAX)
+		runtime->ask_rest_at = now + ASK_REST_AFTER;
+	for (size_t i = 0; i < dial->count; i++)
+		ask(runtime->node, now, &(struct dial){.count = 1, .address = {dial->address[i]}});
+}
+
+/* Peers are numbered in the order in which they resolve. */
+static void ask_seed(struct runtime *runtime, size_t peer, const struct dial *dial)
+{
+	struct head_start *start = &runtime->head_start;
+
+	if (start->phase == HEAD_START_UNUSED) {
+		start->phase = HEAD_START_PROBING;
+		start->until = runtime_now(runtime) + NEAR_WITHIN;
+	} else if (start->phase != HEAD_START_OVER) {
+		if (start->deferred == 0)
+			start->ask = node_lookup_defer(runtime->node);
+		start->deferred = peer;
+		return;
+	}
+	ask_named(runtime, peer, dial, node_ask);
+}
+
+static msec head_start_deadline(const struct runtime *runtime)
+{
+	const struct head_start *start = &runtime->head_start;
+
+	if (start->deferred == 0 || runtime->leaving)
+		return MSEC_NEVER;
+	return node_lookup_only_deferred_is_left(runtime->node, start->ask) ? 0 : start->until;
+}
+
+/* The other peers are asked even after an answer, because the first one may be cut off from them. */
+static void review_head_start(struct runtime *runtime, msec now)
+{
+	struct head_start *start = &runtime->head_start;
+
+	if (start->phase == HEAD_START_PROBING && runtime_traffic(runtime).packets_received > 0) {
+		start->phase = HEAD_START_EXTENDED;
+		start->until += NEAR_HEAD_START;
+	}
+	if (now < head_start_deadline(runtime))
+		return;
+	const size_t last = start->deferred;
+	const bool awaits_answer = node_lookup_resume(runtime->node, start->ask);
+
+	*start = (struct head_start){.phase = HEAD_START_OVER};
+	for (size_t peer = 1; peer <= last; peer++)
+		ask_named(runtime, peer, named_peers_dial(runtime->named_peers, peer),
+			awaits_answer ? node_ask : node_refresh_from);
 }
 
 static bool may_ask_more(const struct runtime *runtime)
@@ -92,6 +156,7 @@ msec runtime_ask_deadline(const struct runtime *runtime)
 {
 	msec due = may_ask_more(runtime) ? runtime->ask_more_at : MSEC_NEVER;
 
+	due = msec_min(due, head_start_deadline(runtime));
 	if (runtime->asked_one && node_awaits_answer(runtime->node))
 		due = msec_min(due, runtime->others_at);
 	if (runtime->ask_rest_at != 0 && node_awaits_answer(runtime->node))
@@ -105,6 +170,7 @@ msec runtime_ask_deadline(const struct runtime *runtime)
 /* Queries more local members, because a stopped process looks alive but does not reply. */
 void runtime_ask_more(struct runtime *runtime, msec now)
 {
+	review_head_start(runtime, now);
 	if (!node_awaits_answer(runtime->node)) {
 		runtime->ask_more = 0; /* the next request may use only the link that replied */
 		runtime->others_at = MSEC_NEVER;
@@ -156,22 +222,6 @@ static bool update_addresses(struct runtime *runtime)
 	return true;
 }
 
-/* Each address of a name may be another node, and only some of them may be running. */
-static void ask_named(struct runtime *runtime, size_t peer, const struct dial *dial,
-	void (*ask)(struct node *node, msec now, const struct dial *dial))
-{
-	msec now = runtime_now(runtime);
-
-	if (!named_peers_is_set(runtime->named_peers, peer)) {
-		ask(runtime->node, now, dial);
-		return;
-	}
-	if (ask == node_ask && dial->count == DIAL_ADDRESSES_MAX)
-		runtime->ask_rest_at = now + ASK_REST_AFTER;
-	for (size_t i = 0; i < dial->count; i++)
-		ask(runtime->node, now, &(struct dial){.count = 1, .address = {dial->address[i]}});
-}
-
 void runtime_resolve_if_silent(struct runtime *runtime)
 {
 	msec now = runtime_now(runtime);
@@ -196,7 +246,9 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 	if (runtime->options.guest) {
 		if (dial->address[0].detour != 0)
 			(void)update_addresses(runtime); /* the choice of relays depends on our addresses behind the tunnel */
-		if (is_moved ? node_awaits_answer(runtime->node) : runtime->asking)
+		if (!is_moved && runtime->asking)
+			ask_seed(runtime, peer, dial);
+		else if (is_moved && node_awaits_answer(runtime->node))
 			ask_named(runtime, peer, dial, node_ask);
 		else if (is_moved && follows_move(runtime))
 			ask_named(runtime, peer, dial, node_refresh_from);
@@ -520,12 +572,16 @@ static size_t ask_all(struct runtime *runtime)
 {
 	msec now = runtime_now(runtime);
 	const struct dial *dial;
+	const bool is_first_of_brief = runtime->options.brief && !runtime->asking;
 	size_t count = 0;
 
 	open_contacts(runtime);
+	if (runtime->head_start.deferred > 0)
+		(void)node_lookup_resume(runtime->node, runtime->head_start.ask);
+	runtime->head_start = (struct head_start){.phase = is_first_of_brief ? HEAD_START_UNUSED : HEAD_START_OVER};
 	/* all: any named peer may be the only live one */
 	for (; (dial = named_peers_dial(runtime->named_peers, count)) != NULL; count++)
-		ask_named(runtime, count, dial, node_ask);
+		ask_seed(runtime, count, dial);
 	if (runtime->asking)
 		named_peers_resolve_all(runtime->named_peers);
 	size_t chosen = runtime->options.contact_count > 0 ? 0 : count; /* only the user's own peers displace local nodes */

@@ -4,6 +4,7 @@
 #include "tests/unit/node/world.h"
 
 #include "node/node_internal.h"
+#include "node/node_lookup.h"
 #include "consensus/service/bond_wire.h"
 
 #define STREAM "temperature"
@@ -517,6 +518,49 @@ static void one_who_answers_is_enough(void **state)
 	world_free(world);
 }
 
+static void a_deferred_request_delays_the_failure_of_the_first(void **state)
+{
+	struct world *world = with_guest();
+	struct node *guest = world->node[2].node;
+
+	(void)state;
+	world_kill(world, 0, ERROR_IDLE);
+	ask(world, 0);
+	const struct deferred_ask deferred = node_lookup_defer(guest);
+
+	assert_false(node_lookup_only_deferred_is_left(guest, deferred));
+	world_run(world, 10000);
+	assert_true(node_lookup_only_deferred_is_left(guest, deferred));
+	assert_true(node_lookup_resume(guest, deferred));
+	ask(world, 1);
+	world_run(world, 1000);
+	assert_int_equal(world_facts(world, 2, NODE_LISTED), 1);
+	assert_int_equal(world_facts(world, 2, NODE_LIST_FAILED), 0);
+	assert_true(node_asks_are_finished(guest));
+	world_free(world);
+}
+
+static void a_deferred_request_stays_open_after_an_answer_and_is_no_part_of_the_next_round(void **state)
+{
+	struct world *world = with_guest();
+	struct node *guest = world->node[2].node;
+
+	(void)state;
+	ask(world, 0);
+	const struct deferred_ask deferred = node_lookup_defer(guest);
+
+	world_run(world, 1000);
+	assert_int_equal(world_facts(world, 2, NODE_LISTED), 1);
+	assert_false(node_asks_are_finished(guest));
+	ask(world, 1);
+	assert_false(node_lookup_only_deferred_is_left(guest, deferred));
+	assert_false(node_lookup_resume(guest, deferred));
+	world_run(world, 1000);
+	assert_int_equal(world_facts(world, 2, NODE_LISTED), 2);
+	assert_true(node_asks_are_finished(guest));
+	world_free(world);
+}
+
 static void when_nobody_answers_that_is_told_once(void **state)
 {
 	struct world *world = with_guest();
@@ -642,6 +686,8 @@ int main(void)
 		cmocka_unit_test(a_guest_gets_the_list_and_leaves_no_trace),
 		cmocka_unit_test(two_questions_have_one_answer),
 		cmocka_unit_test(one_who_answers_is_enough),
+		cmocka_unit_test(a_deferred_request_delays_the_failure_of_the_first),
+		cmocka_unit_test(a_deferred_request_stays_open_after_an_answer_and_is_no_part_of_the_next_round),
 		cmocka_unit_test(when_nobody_answers_that_is_told_once),
 		cmocka_unit_test(a_late_failure_is_not_the_next_answer),
 		cmocka_unit_test(links_of_unknown_groups_are_refused),

@@ -196,8 +196,9 @@ static int examine(const char *path, const struct id *group, const struct id *pe
 		*out = STORE_READ_DAMAGED;
 		return 0;
 	}
-	if (peer && is_absent_or_empty(path, "data.mdb")) { /* a new store needs no fork, whose cost grows with our memory */
+	if (is_absent_or_empty(path, "data.mdb")) { /* a new store needs no fork, whose cost grows with our memory */
 		*out = STORE_READ_EMPTY;
+		*summary = (struct store_summary){0};
 		return 0;
 	}
 	if (peer && store_judge_pool_confirm(path, group, peer, out))

@@ -3,6 +3,7 @@
  */
 #include "node/node_memory.h"
 
+#include "consensus/service/client_growth.h"
 #include "consensus/service/memory_overflow.h"
 #include "node/node_internal.h"
 
@@ -49,4 +50,23 @@ void node_memory_review(struct node *node)
 void node_memory_repack(struct node *node)
 {
 	memory_budget_repack(node->groups);
+}
+
+/* Links between members have fixed limits, so growth would only use up the budget. A peer without an entry is a client. */
+bool node_memory_lets_grow(const struct node *node, enum protocol protocol, const struct link *link)
+{
+	if (protocol != PROTOCOL_GROUPS)
+		return protocol == PROTOCOL_STREAMS;
+	return node_groups_port(node, link->id).ops == &client_ops || !catalog_find(&node->catalog, &link->peer);
+}
+
+/* The answers of a member have their own limits; see serve_memory.c. */
+void node_memory_on_growth(struct node *node, enum protocol protocol, link_id link, size_t bytes)
+{
+	struct port port = node_groups_port(node, link);
+
+	if (protocol == PROTOCOL_STREAMS)
+		node_set_link_growth(node, link, bytes);
+	else if (port.ops == &client_ops)
+		client_set_growth(port.self, link, bytes);
 }

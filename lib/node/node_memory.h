@@ -16,5 +16,8 @@ void node_memory_remind(struct node *node, link_id link); /* see memory_budget_r
 uint64_t node_memory_kept_room(const struct node *node, uint64_t limit, uint64_t freed); /* see memory_overflow_room */
 void node_memory_review(struct node *node); /* see memory_budget_divide */
 void node_memory_repack(struct node *node); /* see memory_budget_repack */
+/* Whether the windows of a new link may grow on a long path (links_allow_growth). */
+bool node_memory_lets_grow(const struct node *node, enum protocol protocol, const struct link *link);
+void node_memory_on_growth(struct node *node, enum protocol protocol, link_id link, size_t bytes); /* of its send window */
 
 #endif

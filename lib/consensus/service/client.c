@@ -14,9 +14,11 @@
 #include "core/base/check.h"
 #include "core/base/list.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "core/base/queue.h"
 #include "core/base/table.h"
 #include "consensus/service/bond_wire.h"
+#include "consensus/service/client_growth.h"
 #include "consensus/service/client_limits.h"
 #include "consensus/service/client_wire.h"
 #include "consensus/service/groups.h"
@@ -25,8 +27,6 @@
 #include "core/wire/skill.h"
 
 #define ASKS_MAX 4095   /* one below SERVED_REQUESTS_MAX, or the member would answer a health check with BUSY */
-/* Bytes of unanswered requests. Even with one more of the largest kind, this is less than a member holds back for a client. */
-#define OPEN_MAX (4u << 20)
 #define SHORT_MAX 1024  /* bytes of a command that needs no window */
 
 enum client_state { CLIENT_OFF, CLIENT_DIALLING, CLIENT_PROVING, CLIENT_IS_UP };
@@ -51,6 +51,7 @@ struct client {
 	struct list waiting;             /* asks that wait for the link, in the order of the calls */
 	size_t timed;                    /* asks with a deadline */
 	size_t open;                     /* bytes of all asks */
+	size_t growth;                   /* of the link's send window, in bytes */
 	size_t proposed;                 /* bytes of the asks that are commands */
 	uint64_t window;                 /* bounds `proposed`; 0: the member sets none */
 	bool choked;                     /* ERROR_FULL was returned, and CLIENT_ROOM not told yet */
@@ -127,7 +128,7 @@ void client_hold_facts(struct client *client, bool holds)
 
 static bool has_room(const struct client *client)
 {
-	return client->asks.count < ASKS_MAX && client->open < OPEN_MAX;
+	return client->asks.count < ASKS_MAX && client->open < u64_min(CLIENT_OPEN_USUAL + client->growth, CLIENT_OPEN_MOST);
 }
 
 static bool is_window_full(const struct client *client)
@@ -267,7 +268,7 @@ static void over(struct client *client, enum error reason)
 	reason = reason == OK ? ERROR_GRACEFUL : reason;
 	client->state = CLIENT_OFF;
 	client->due = MSEC_NEVER;
-	client->owed = 0;
+	client->owed = client->growth = 0;
 	client->is_proven = client->is_protected = false;
 	admission_fini(&client->member);
 	while (client->asks.count > 0) {
@@ -332,6 +333,14 @@ struct session_grant client_grant(const struct client *client)
 static bool is_ours(const struct client *client, link_id link)
 {
 	return client->state != CLIENT_OFF && client->link.id == link;
+}
+
+void client_set_growth(struct client *client, link_id link, size_t bytes)
+{
+	if (!is_ours(client, link))
+		return;
+	client->growth = bytes;
+	tell_room(client);
 }
 
 static struct id proof_of(const struct client *client, const struct prover *prover, struct handshake *handshake)

@@ -8,6 +8,7 @@
  */
 #include "consensus/service/groups_internal.h"
 
+#include "consensus/service/client_growth.h"
 #include "consensus/service/client_limits.h"
 #include "consensus/service/memory_budget.h"
 #include "core/base/memory_shares.h"
@@ -20,6 +21,8 @@
 #define STALL_CHECK 500 /* msec */
 #define REQUEST_OVERHEAD 16 /* bytes; a window counts whole messages */
 #define SHARED_MIN (16u << 10) /* bytes of a message that is worth a comparison */
+
+static_assert(CLIENT_OPEN_MOST + GROUP_COMMAND_MAX <= SERVED_WAITING_MAX);
 
 /* A power of two, so that a window rarely changes. */
 size_t served_memory_share(const struct groups *groups)

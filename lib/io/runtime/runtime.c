@@ -20,6 +20,7 @@
 #include "io/allocator/allocator.h"
 #include "node/holders.h"
 #include "node/node_lookup.h"
+#include "node/node_memory.h"
 #include "node/node_obsolete.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
@@ -119,7 +120,7 @@ static void on_linked(void *self, enum protocol protocol, const struct link *lin
 	struct runtime *runtime = self;
 
 	runtime->events++;
-	if (protocol == PROTOCOL_STREAMS)
+	if (node_memory_lets_grow(runtime->node, protocol, link))
 		links_allow_growth(runtime->links, link->id);
 	if (!runtime_hold_link(runtime, protocol, link))
 		node_linked(runtime->node, runtime_now(runtime), protocol, link);
@@ -178,8 +179,7 @@ static void on_growth(void *self, enum protocol protocol, link_id link, size_t b
 {
 	struct runtime *runtime = self;
 
-	ASSERT(protocol == PROTOCOL_STREAMS);
-	node_set_link_growth(runtime->node, link, bytes);
+	node_memory_on_growth(runtime->node, protocol, link, bytes);
 }
 
 static bool credit_at_once(void *self, enum protocol protocol)

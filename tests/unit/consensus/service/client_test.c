@@ -4,6 +4,7 @@
 #include "shop.h"
 
 #include "consensus/state/log_state.h"
+#include "consensus/service/client_growth.h"
 #include "consensus/service/unit.h"
 
 /* ---- asking ---- */
@@ -305,6 +306,42 @@ static void large_commands_are_held_back_not_refused(void **state)
 	expect_result(&shop, 1, OK, "");
 	fact = next(&shop);
 	assert_int_equal(fact.kind, CLIENT_ROOM);
+	shop_free(&shop);
+}
+
+/* Returns how many commands the client has accepted. */
+static uint64_t fill(struct shop *shop, struct client_request *request)
+{
+	uint64_t first = request->ticket;
+
+	while (client_ask(shop->client, shop->mesh->now, request, shop->out) == OK)
+		request->ticket++;
+	return request->ticket - first;
+}
+
+static void a_grown_link_carries_more_commands_but_no_more_than_a_member_queues(void **state)
+{
+	static const uint8_t large[GROUP_COMMAND_MAX - KIB];
+	struct shop shop = shop_open();
+	struct client_request request = {.kind = REQUEST_PROPOSE, .ticket = 1, .bytes = bytes_of(large, sizeof large)};
+
+	(void)state;
+	fix_window(&shop, UINT32_MAX);
+	shop.group->room = 0;
+	assert_int_equal(fill(&shop, &request), 5);
+	client_set_growth(shop.client, client_link(shop.client) + 2, WINDOW_GROWTH_MAX);
+	assert_int_equal(fill(&shop, &request), 0);
+	client_set_growth(shop.client, client_link(shop.client), MIB);
+	assert_int_equal(next(&shop).kind, CLIENT_ROOM);
+	assert_int_equal(fill(&shop, &request), 1);
+	client_set_growth(shop.client, client_link(shop.client), WINDOW_GROWTH_MAX);
+	assert_int_equal(next(&shop).kind, CLIENT_ROOM);
+	assert_int_equal(fill(&shop, &request), 2);
+	run(&shop, 500);
+	expect_nothing(&shop);
+	shop.group->room = FAKE_QUEUE;
+	run(&shop, 10);
+	assert_int_equal(shop.group->commands, 8);
 	shop_free(&shop);
 }
 
@@ -656,6 +693,7 @@ int main(void)
 		cmocka_unit_test(a_member_that_is_about_to_stop_refuses_what_is_new),
 		cmocka_unit_test(too_many_open_commands_are_busy),
 		cmocka_unit_test(large_commands_are_held_back_not_refused),
+		cmocka_unit_test(a_grown_link_carries_more_commands_but_no_more_than_a_member_queues),
 		cmocka_unit_test(what_is_asked_together_is_carried_out_together),
 		cmocka_unit_test(feeding_is_answered_at_once),
 		cmocka_unit_test(queries_carry_their_deadline),

@@ -262,7 +262,7 @@ void command_slot_signal(struct command_slot *slot, int signal_number)
 
 msec command_slot_deadline(const struct command_slot *slot)
 {
-	return msec_min(error_tail_deadline(slot->errors),
+	return msec_min(msec_min(error_tail_deadline(slot->errors), command_output_deadline(slot->capture)),
 		slot->persistent != NULL ? persistent_command_deadline(slot->persistent) : MSEC_NEVER);
 }
 

@@ -135,6 +135,11 @@ void delivery_on_batch(struct stream_delivery *delivery, msec now, struct supply
 		blob_drop(batch.blob);
 }
 
+bool delivery_skip_batch(struct stream_delivery *delivery, msec now, uint64_t count)
+{
+	return delivery->producer == NULL || leader_skip(delivery->producer, now, count);
+}
+
 void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_span forms)
 {
 	if (delivery->producer != NULL)

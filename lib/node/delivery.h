@@ -46,10 +46,11 @@ void delivery_free(struct stream_delivery *delivery, msec now); /* before the no
 void delivery_lead(struct stream_delivery *delivery, msec now, uint64_t term, const struct past *log);
 void delivery_follow(struct stream_delivery *delivery, msec now); /* it does not lead; may be repeated */
 
-/* The rest does nothing unless this replica leads. Report the first three as they are applied, in log order. */
+/* The rest does nothing unless this replica leads. Report the first four as they are applied, in log order. */
 
 /* Takes the blob; see leader_write. The records need not be in the journal yet. */
 void delivery_on_batch(struct stream_delivery *delivery, msec now, struct supply batch);
+bool delivery_skip_batch(struct stream_delivery *delivery, msec now, uint64_t count); /* see leader_skip */
 void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first);
 void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
 void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size); /* bytes, above 0; from the next batch on */

@@ -147,8 +147,12 @@ static bool on_batches(struct stream_readers *readers, msec now, struct bytes pa
 	delivery_limit_cache(readers->delivery, group_memory_log_max(readers->group) / CACHE_SHARE);
 	while (page.size > 0) {
 		struct bytes batch = stream_page_prefix(page, 0);
+		struct range range = stream_page_range(batch);
+		/* Decompression is not worth its cost for the cache alone. */
+		bool is_skipped = stream_page_has_compressed(batch) &&
+			delivery_skip_batch(readers->delivery, now, range.end - range.first);
 
-		if (!deliver(readers, now, batch, delivery_on_batch)) {
+		if (!is_skipped && !deliver(readers, now, batch, delivery_on_batch)) {
 			delivery_follow(readers->delivery, now);
 			return false;
 		}

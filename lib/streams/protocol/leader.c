@@ -136,6 +136,17 @@ void leader_write(struct producer *producer, msec now, struct supply batch, stru
 	leader_memory_trim_cache(producer);
 }
 
+bool leader_skip(struct producer *producer, msec now, uint64_t count)
+{
+	if (receiver_count(producer) > 0 || crew_after(producer, NULL) != NULL)
+		return false;
+	note_write_time(producer, now);
+	backlog_fini(&producer->backlog);
+	producer->ledger.next = producer->next += count;
+	window_update(producer);
+	return true;
+}
+
 /* A record that a member holds is dropped when it returns; see crew_make_ready. */
 static void drop_deleted(struct account *group, uint64_t first)
 {

@@ -28,6 +28,8 @@ struct stored_group {
 
 /* Like producer_write, for the next committed records. They have one stamp. */
 void leader_write(struct producer *producer, msec now, struct supply batch, struct outbox *out);
+/* Instead of leader_write: empties the cache, and only counts the records. false: a consumer or a group may need them. */
+bool leader_skip(struct producer *producer, msec now, uint64_t count);
 /* Those that checkpoints may need. A member whose filter needs another gets ERROR_OLDER_RELEASE. */
 void leader_set_capabilities(struct producer *producer, uint64_t skills);
 void leader_set_cache(struct producer *producer, size_t size); /* replaces options.keep; bytes, above 0 */

@@ -272,6 +272,36 @@ static void a_plain_consumer_starts_at_the_end_and_follows_elections(void **stat
 	assert_int_equal(rig.marked + world_stream_facts(rig.world, READER, CONSUMER_GAP), 0);
 }
 
+static bool skip_batch(uint64_t count)
+{
+	bool is_skipped = delivery_skip_batch(rig.replica[rig.leader].delivery, rig.world->now, count);
+
+	rig.log.next += is_skipped ? count : 0;
+	return is_skipped;
+}
+
+static void a_batch_is_skipped_only_without_readers_and_then_read_from_the_disk(void **state)
+{
+	(void)state;
+	commit(1);
+	assert_true(skip_batch(3));
+	commit(1);
+	struct consumer *plain = consume((struct consumer_options){.from = {ORIGIN_RECORD, 10}});
+	run(500);
+	expect(10, 15);
+	assert_int_equal(rig.reads[DEMAND_REPLAY], 4);
+	assert_false(skip_batch(1));
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, plain);
+	run(500);
+	assert_true(skip_batch(2));
+	struct consumer *member = consume((struct consumer_options){.room = 4});
+	run(2000);
+	expect(0, 17);
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
+	run(500);
+	assert_false(skip_batch(1));
+}
+
 static void only_consumers_with_a_filter_get_the_small_pages_of_a_search(void **state)
 {
 	struct buffer criteria = {0};
@@ -860,6 +890,7 @@ int main(void)
 		TEST(a_blocked_plain_consumer_holds_no_permit),
 		TEST(a_blocked_member_holds_no_permit),
 		TEST(a_frozen_consumer_does_not_stop_another),
+		TEST(a_batch_is_skipped_only_without_readers_and_then_read_from_the_disk),
 		TEST(an_idle_stream_releases_its_cache),
 		TEST(a_full_pool_releases_the_cache),
 		TEST(only_a_new_group_is_refused_without_memory),

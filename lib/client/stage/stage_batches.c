@@ -25,11 +25,17 @@ static void send_signal(struct stage *stage, size_t number)
 	slot->signal_at = is_first ? stage->now + KILL_AFTER : MSEC_NEVER;
 }
 
+/* A forwarded batch counts as plain, because the target may refuse its compressed form. */
+static size_t cost_of(const struct stage_batch *batch)
+{
+	return BATCH_COST + (batch->forwarded.size > 0 ? batch->size : batch->records.size);
+}
+
 void stage_batches_free(struct stage *stage, struct stage_batch *batch)
 {
 	if (stage->appender.unsent == &batch->place)
 		stage->appender.unsent = batch->place.next;
-	stage->cost -= batch->is_ready ? BATCH_COST + batch->records.size : 0;
+	stage->cost -= batch->is_ready ? cost_of(batch) : 0;
 	stage->batched -= batch->taken;
 	list_remove(&batch->place);
 	buffer_fini(&batch->records);
@@ -100,7 +106,7 @@ static void make_ready(struct stage *stage, struct stage_batch *batch)
 {
 	ASSERT(!batch->is_ready && batch->records.size <= STREAM_BATCH_MAX);
 	batch->is_ready = true;
-	stage->cost += BATCH_COST + batch->records.size;
+	stage->cost += cost_of(batch);
 }
 
 static struct stage_batch *new_batch(const struct stage *stage)

@@ -96,7 +96,8 @@ void stage_cut_copy(struct stage *stage, struct stage_batch *batch, uint64_t mos
 			break; /* the next batch can take this chunk in one step */
 		if (is_forwarded)
 			buffer_assign(&batch->forwarded, input->current->compressed);
-		buffer_append(&batch->records, part);
+		else
+			buffer_append(&batch->records, part);
 		take(stage, batch, is_whole ? input->current->end - input->cursor : 1, part.size);
 	}
 	batch->count = batch->taken;

@@ -22,7 +22,7 @@ struct stage_batch {
 	bool is_compressed; /* in `command` */
 	uint64_t count; /* of the output */
 	struct buffer records;
-	struct buffer forwarded; /* the same records as the source has compressed them; empty: there is no such form */
+	struct buffer forwarded; /* instead of `records`: their form as the source has compressed them; may be empty */
 	struct stamp stamp; /* without an origin, that of the options applies */
 	enum record_form form;
 	uint64_t input_start; /* with a form: as form_span.start */

@@ -197,6 +197,19 @@ static bool on_mark(struct stage *stage, const struct client_fact *fact)
 	return true;
 }
 
+static void keep_plain(struct stage_batch *batch)
+{
+	batch->stays_plain = true;
+	if (batch->forwarded.size == 0)
+		return;
+	struct bytes forwarded = buffer_bytes(&batch->forwarded);
+	uint8_t *plain = buffer_extend(&batch->records, compression_plain_size(forwarded));
+	bool is_intact = compression_decode(forwarded, batch->count, plain);
+
+	ASSERT(is_intact); /* the subscription has decompressed the same bytes */
+	buffer_fini(&batch->forwarded);
+}
+
 static bool on_append_result(struct stage *stage, struct stage_batch *batch, const struct client_fact *fact)
 {
 	struct stream_result result;
@@ -204,7 +217,7 @@ static bool on_append_result(struct stage *stage, struct stage_batch *batch, con
 	batch->ticket = 0;
 	stage->appender.is_refused = true;
 	if (batch->is_compressed && stream_result_refuses_compression(fact->reason, fact->bytes)) {
-		batch->stays_plain = true;
+		keep_plain(batch);
 		buffer_clear(&batch->command);
 		encode(stage, batch);
 		return false;

@@ -30,7 +30,12 @@ static void close_output(struct into_slot *slot)
 {
 	if (slot->output >= 0)
 		close(slot->output);
+	record_reader_free(slot->reader);
+	buffer_fini(&slot->records);
 	slot->output = -1;
+	slot->reader = nullptr;
+	slot->divided = 0;
+	slot->count = 0;
 }
 
 void into_commands_close(struct into_program *program)
@@ -88,6 +93,7 @@ static int start(void *self, size_t number, struct bytes input)
 			.output_max = OUTPUT_MAX});
 
 	slot->output = status == 0 ? output : -1;
+	slot->reader = status == 0 ? record_reader_new(program->settings->common.framing, STREAM_RECORD_MAX) : nullptr;
 	runtime_again(program->command.runtime);
 	return status;
 }
@@ -101,43 +107,69 @@ static struct stage_run_end bad_output(struct into_program *program, int status,
 	return (struct stage_run_end){STAGE_RUN_FAILED, .failure = failure};
 }
 
-static struct stage_run_end read_records(struct into_program *program, int file, struct record_reader *reader,
-	struct buffer *records)
+/* Moves the reader's complete records to the slot. */
+static enum error take_records(struct into_slot *slot)
 {
-	struct stage_run_end end = {.result = STAGE_RUN_SUCCEEDED};
-	bool has_ended = false;
-
-	for (off_t offset = 0; records->size <= STREAM_BATCH_MAX;) {
+	while (slot->records.size <= STREAM_BATCH_MAX) {
 		struct blob *batch;
 		uint64_t count;
-		size_t room;
-		enum error error = record_reader_batch(reader, &batch, &count);
+		enum error error = record_reader_batch(slot->reader, &batch, &count);
 
-		if (error == ERROR_FRAME_TOO_LARGE)
-			break;
-		if (error != OK)
-			return bad_output(program, EXIT_DATA, record_reader_where(reader));
-		if (batch) {
-			buffer_append(records, blob_bytes(batch));
-			blob_drop(batch);
-			end.count += count;
-			continue;
-		}
-		if (has_ended)
-			return end;
-		uint8_t *space = record_reader_space(reader, &room);
-		ssize_t size = pread(file, space, room, offset);
-
-		if (size < 0)
-			return bad_output(program, EXIT_IO, strerror(errno));
-		offset += size;
-		has_ended = size == 0;
-		if (has_ended)
-			record_reader_end(reader);
-		else
-			record_reader_filled(reader, (size_t)size);
+		if (error != OK || !batch)
+			return error;
+		buffer_append(&slot->records, blob_bytes(batch));
+		blob_drop(batch);
+		slot->count += count;
 	}
-	return (struct stage_run_end){.result = STAGE_RUN_OVERFLOWED};
+	return ERROR_FRAME_TOO_LARGE;
+}
+
+/* Returns the result of pread. */
+static ssize_t feed_reader(struct into_slot *slot)
+{
+	size_t room;
+	uint8_t *space = record_reader_space(slot->reader, &room);
+	ssize_t size = pread(slot->output, space, room, slot->divided);
+
+	if (size > 0) {
+		slot->divided += size;
+		record_reader_filled(slot->reader, (size_t)size);
+	}
+	return size;
+}
+
+/* Shortens the gap before the next command. Only full reads keep raw records independent of timing. Errors recur at the end. */
+static void divide_early(struct into_slot *slot)
+{
+	off_t end = lseek(slot->output, 0, SEEK_END);
+	size_t room;
+
+	while (end > slot->divided && take_records(slot) == OK) {
+		(void)record_reader_space(slot->reader, &room);
+		if (end - slot->divided < (off_t)room || feed_reader(slot) <= 0)
+			return;
+	}
+}
+
+static struct stage_run_end divide_rest(struct into_program *program, struct into_slot *slot, struct buffer *records)
+{
+	enum error error;
+
+	for (ssize_t size = 1; (error = take_records(slot)) == OK && size > 0;) {
+		if ((size = feed_reader(slot)) < 0)
+			return bad_output(program, EXIT_IO, strerror(errno));
+		if (size == 0)
+			record_reader_end(slot->reader);
+	}
+	if (error == ERROR_FRAME_TOO_LARGE)
+		return (struct stage_run_end){.result = STAGE_RUN_OVERFLOWED};
+	if (error != OK)
+		return bad_output(program, EXIT_DATA, record_reader_where(slot->reader));
+	ASSERT(records->size == 0);
+	buffer_fini(records);
+	*records = slot->records;
+	slot->records = (struct buffer){};
+	return (struct stage_run_end){STAGE_RUN_SUCCEEDED, .count = slot->count};
 }
 
 static bool poll_run(void *self, size_t number, struct buffer *records, struct stage_run_end *out)
@@ -146,18 +178,17 @@ static bool poll_run(void *self, size_t number, struct buffer *records, struct s
 	struct into_slot *slot = &program->slot[number];
 	struct guardian_end end;
 
-	if (!command_slot_turn(&slot->command, MSEC_NEVER, &end) || !command_slot_sweep(&slot->command, false))
+	if (!command_slot_turn(&slot->command, MSEC_NEVER, &end) || !command_slot_sweep(&slot->command, false)) {
+		divide_early(slot);
 		return false;
+	}
 	if (records && lseek(slot->output, 0, SEEK_END) > (off_t)OUTPUT_MAX) {
 		*out = (struct stage_run_end){.result = STAGE_RUN_OVERFLOWED};
 	} else if (end.status != 0 || !records) {
 		*out = (struct stage_run_end){end.was_not_started ? STAGE_RUN_NOT_STARTED : STAGE_RUN_FAILED,
 			.failure = command_slot_failure(&slot->command, end.status)};
 	} else {
-		struct record_reader *reader = record_reader_new(program->settings->common.framing, STREAM_RECORD_MAX);
-
-		*out = read_records(program, slot->output, reader, records);
-		record_reader_free(reader);
+		*out = divide_rest(program, slot, records);
 	}
 	close_output(slot);
 	return true;

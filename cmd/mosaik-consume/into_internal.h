@@ -17,6 +17,10 @@
 struct into_slot {
 	struct command_slot command;
 	int output; /* the stdout of the running command, in memory; -1: none */
+	struct record_reader *reader; /* of `output` */
+	off_t divided; /* bytes of `output` that the reader has */
+	struct buffer records; /* that it has returned */
+	uint64_t count;
 };
 
 struct into_program {

@@ -90,6 +90,18 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	[ "$(records | wc -lc | xargs)" = '40 4000040' ]
 }
 
+# Each output exceeds a pipe, so the stage reads most of it while the command runs.
+@test "a long output is stored whole, or not at all if its start is unreadable" {
+	streams
+	seq 2 | publish
+	local padding='yes "$(printf %60s "")1" | head -n 30000'
+	stage -c 1 -F json -- sh -c "cat >/dev/null; $padding | sed 's/1/{\"data\":\"x\"}/'"
+	[ "$(records | uniq -c | xargs)" = '30000 x' ]
+	run -65 --separate-stderr stage --strict -F json -- sh -c "cat >/dev/null; echo nonsense; $padding"
+	[[ $stderr == *'its output is unreadable: record 1,'* ]]
+	[ "$(records | wc -l)" = 30000 ]
+}
+
 @test "the output of a stage or a reply ends when the last process closes it" {
 	streams
 	# The child starts to read once the command has exited.

@@ -283,6 +283,7 @@ void file_input_turn(struct file_input *input, msec now)
 	check_syncs(input);
 	if (input->scan && background_scan_is_done(input->scan)) {
 		file_input_finish_scan(input);
+		follower_end_turn(input->follower, now);
 	} else if (now >= file_input_deadline(input)) {
 		(void)file_input_backlog(input);
 		input->scan = background_scan_start(runtime_loop(input->runtime), now, input->follower, input->files);

@@ -341,6 +341,54 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually has_numbers 201
 }
 
+# rotate_all STYLE: each of 200 logs gets a line, is rotated, and gets another line.
+rotate_all() {
+	python3 - "$1" <<-'END'
+		import glob, gzip, os, shutil, sys
+		def append(path):
+		    line = f"{path} {os.urandom(8).hex()}\n"
+		    for name in path, "all":
+		        with open(name, "a") as file:
+		            file.write(line)
+		for log in sorted(map(os.path.realpath, glob.glob("log/*.log"))):
+		    old = os.path.dirname(log) + ("/old/" if sys.argv[1] == "olddir" else "/") + os.path.basename(log) + ".1"
+		    append(log)
+		    if sys.argv[1] == "copy":
+		        shutil.copyfile(log, old)
+		        os.truncate(log, 0)
+		    else:
+		        os.rename(log, old)
+		    append(log)
+		    if sys.argv[1] == "gzip":
+		        with open(old, "rb") as plain, gzip.open(old + ".gz", "wb") as packed:
+		            shutil.copyfileobj(plain, packed)
+		        shutil.copystat(old, old + ".gz")
+		        os.unlink(old)
+	END
+}
+
+@test "many logs with few descriptors are rotated at once, in every style, and each line arrives once" {
+	local style n
+	has_all() { sort out | cmp - <(sort all); }
+	archive
+	for style in rename copy olddir gzip link; do
+		rm -rf log && mkdir -p log/old real
+		for n in {1..200}; do echo "$style $n" >"log/f${n}x.log"; done
+		[ $style != link ] || { mv log/*.log real && ln -s "$PWD"/real/*.log log; }
+		cat log/*.log >>all
+		ready prlimit --nofile=100 mosaik-produce --data "data-$style" --file 'log/*.log' logs 2>>producer.err
+		producer=$pid
+		eventually has_all
+		kill -STOP "$producer"
+		rotate_all $style
+		kill -CONT "$producer"
+		eventually has_all
+		stop TERM
+	done
+	has_all
+	run ! grep 'Too many open files' producer.err
+}
+
 @test "files are polled if no inotify instance or watch is left" {
 	local limit
 	unshare -r sh -c 'echo 0 >/proc/sys/user/max_inotify_watches' 2>/dev/null || skip "needs a user namespace"

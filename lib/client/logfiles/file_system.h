@@ -49,7 +49,7 @@ struct file_system_ops {
 	uint64_t (*hole_end)(void *self, int handle, uint64_t offset); /* at least the bytes from `offset` to there are NUL */
 	bool (*needs_polling)(void *self); /* some changes are not reported to the follower */
 	/* These append the files that have a rotated name, and no log of that name beside them. They may skip directories. */
-	void (*list_around)(void *self, int handle, struct queue *out); /* where the file is now, or was deleted */
+	void (*list_around)(void *self, int handle, struct queue *out); /* where it is, or was deleted; once for each `list` */
 	/* This also appends the files with the inode or name of a struct sought_file; NULL: none. */
 	void (*search)(void *self, const char *path, enum search_scope scope, const struct queue *sought, struct queue *out);
 	/* From now on, `read` and `describe` show the content of this gzip file. EILSEQ: it is still being written. */

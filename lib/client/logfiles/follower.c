@@ -3,24 +3,13 @@
 
 #include <fnmatch.h>
 
-#include "core/base/minmax.h"
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
 #define SCAN_PAUSE 10 /* msec between two scans, at least */
 #define FILES_PER_MSEC 10 /* the pause grows with the number of files, which limits the share of time that scans take */
 #define ROUTINE_PER_FILE 10 /* msec between routine scans, if that exceeds FOLLOWER_SCAN_EVERY */
-#define LAG_SAMPLE 16384 /* bytes in which lines are counted */
 #define POLL_EVERY 1000 /* msec */
-#define REPORT_AFTER 1000 /* msec; a rotation leaves a file missing or unreadable for a moment */
-#define RETRY_EVERY 5000 /* msec; most repairs also cause an event */
-
-struct follower_problem {
-	enum follower_notice_kind kind;
-	char *path;
-	uint64_t scan; /* the last one that found it */
-	msec report_at; /* MSEC_NEVER: it was reported */
-};
 
 /* ---- the table ---- */
 
@@ -241,93 +230,12 @@ void follower_scan_by(struct follower *follower, msec when)
 
 /* ---- problems ---- */
 
-void follower_note_problem(struct follower *follower, msec now, struct follower_notice notice)
-{
-	struct follower_problem *all = follower->problems.item, *problem = NULL;
-
-	for (size_t i = 0; i < follower->problems.count && !problem; i++)
-		if (all[i].kind == notice.kind && strcmp(all[i].path, notice.path) == 0)
-			problem = &all[i];
-	if (!problem) {
-		problem = queue_put(&follower->problems, sizeof *problem);
-		*problem = (struct follower_problem){notice.kind, memory_copy_text(notice.path),
-			.report_at = follower->scans > 1 ? now + REPORT_AFTER : now};
-	}
-	problem->scan = follower->scans;
-	if (now >= problem->report_at) {
-		problem->report_at = MSEC_NEVER;
-		notice.is_lasting = true;
-		follower->options.notify(follower->options.listener, &notice);
-	}
-	follower_scan_by(follower, problem->report_at);
-	if (notice.kind <= FOLLOWER_UNREADABLE || notice.kind == FOLLOWER_ORPHANED)
-		follower_scan_by(follower, now + RETRY_EVERY);
-}
-
 bool follower_notice_is_gap(enum follower_long on_long, const struct follower_notice *notice)
 {
 	if (notice->kind == FOLLOWER_LONG_LINE)
 		return on_long != FOLLOWER_LONG_FAIL;
 	return !notice->is_lasting && notice->kind != FOLLOWER_REWRITTEN && notice->kind != FOLLOWER_UTF16 &&
 		notice->kind != FOLLOWER_UNANCHORED && notice->kind != FOLLOWER_READ_BY_NAME;
-}
-
-static void add_lag(struct follower *follower, struct followed *file, struct follower_backlog *backlog)
-{
-	uint64_t offset = file->position.offset, lines = 0;
-	struct file_facts facts;
-
-	if (follower->options.ops->describe(follower->options.files, file->handle, &facts) != 0 || facts.size <= offset)
-		return;
-	offset = follower_skip_zeros(follower, file->handle, offset);
-	struct bytes text = follower_before_hole(follower_load(follower, file->handle, offset, LAG_SAMPLE));
-	uint64_t bytes = facts.size - u64_min(offset, facts.size);
-
-	follower->error = 0; /* the next read reports it */
-	for (size_t i = 0; i < text.size; i++)
-		lines += text.data[i] == '\n';
-	if (text.size == LAG_SAMPLE)
-		lines = u64_max(1, lines * bytes / LAG_SAMPLE);
-	if (lines == 0)
-		return;
-	if (offset >= file->unread.size) {
-		file->unread.size = facts.size;
-		file->unread.modified = facts.modified;
-	}
-	backlog->bytes += bytes;
-	backlog->lines += lines;
-	backlog->written_by = u64_min(backlog->written_by, file->unread.modified);
-}
-
-struct follower_backlog follower_backlog(struct follower *follower)
-{
-	const struct follower_problem *problem = follower->problems.item;
-	struct follower_backlog backlog = {.written_by = UINT64_MAX};
-
-	for (size_t i = 0; i < follower->files; i++)
-		if (follower->file[i]->is_ready)
-			add_lag(follower, follower->file[i], &backlog);
-	for (size_t i = 0; i < follower->problems.count; i++)
-		if (problem[i].report_at == MSEC_NEVER && problem[i].kind <= FOLLOWER_UNREADABLE &&
-			(!backlog.problem.path || problem[i].kind == FOLLOWER_UNREADABLE))
-			backlog.problem = (struct follower_notice){problem[i].kind, .path = problem[i].path};
-	if (follower->failed_path)
-		backlog.problem = (struct follower_notice){FOLLOWER_LONG_LINE, .path = follower->failed_path};
-	return backlog;
-}
-
-static void forget_problems_before(struct follower *follower, uint64_t scan)
-{
-	struct follower_problem *problem = follower->problems.item;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < follower->problems.count; i++) {
-		if (problem[i].scan >= scan)
-			problem[kept++] = problem[i];
-		else
-			memory_free(problem[i].path);
-	}
-	follower->problems.count = kept;
 }
 
 bool follower_check_error(struct follower *follower, msec now, struct followed *file)
@@ -368,7 +276,7 @@ void follower_free(struct follower *follower)
 		follower_close(follower, 0, file, FOLLOWED_DROPPED);
 	}
 	follower_sweep(follower);
-	forget_problems_before(follower, UINT64_MAX);
+	follower_forget_problems(follower, UINT64_MAX);
 	while (queue_take(&follower->known, &pattern, sizeof pattern))
 		memory_free(pattern);
 	queue_fini(&follower->known);
@@ -379,6 +287,9 @@ void follower_free(struct follower *follower)
 	buffer_fini(&follower->taken);
 	slot_index_fini(&follower->lookup);
 	slot_index_fini(&follower->name_lookup);
+	slot_index_fini(&follower->unplaced_lookup);
+	slot_index_fini(&follower->problem_lookup);
+	memory_free(follower->may_be_ready);
 	memory_free(follower->failed_path);
 	memory_free(follower->file);
 	memory_free(follower);
@@ -392,7 +303,7 @@ void follower_on_write(struct follower *follower, int handle)
 		if (file->state != FOLLOWED_OPEN || file->has_unread_copy || (file->position.offset == 0 && !file->is_ready))
 			follower_scan_by(follower, 0);
 		if (file->state == FOLLOWED_OPEN)
-			file->is_ready = follower->has_input = true;
+			follower_set_ready(follower, file);
 	}
 }
 
@@ -405,17 +316,23 @@ void follower_turn(struct follower *follower, msec now)
 {
 	if (now < follower_deadline(follower))
 		return;
-	forget_problems_before(follower, follower->scans++);
+	follower_forget_problems(follower, follower->scans++);
 	follower->scan_at = MSEC_NEVER;
 	follower->was_paused = now > follower->routine_scan_at + POLL_EVERY;
 	msec files = (msec)follower_scan(follower, now);
-	follower->scan_not_before = now + SCAN_PAUSE + files / FILES_PER_MSEC;
+	follower->scan_pause = SCAN_PAUSE + files / FILES_PER_MSEC;
+	follower_end_turn(follower, now);
 	follower->routine_scan_at = now + msec_max(FOLLOWER_SCAN_EVERY, files * ROUTINE_PER_FILE);
 	follower_scan_by(follower, follower->routine_scan_at);
 	follower->has_input = true;
 	follower_sweep(follower);
 	if (follower->options.ops->needs_polling(follower->options.files))
 		follower_scan_by(follower, now + POLL_EVERY);
+}
+
+void follower_end_turn(struct follower *follower, msec now)
+{
+	follower->scan_not_before = now + follower->scan_pause;
 }
 
 msec follower_deadline(const struct follower *follower)

@@ -29,6 +29,7 @@
 #define FOLLOWER_HOLE 256 /* so many NUL bytes in a row end a line, and are skipped */
 #define FOLLOWER_NAMED_MIN 8192 /* the least line_max with `adds_names` */
 #define FOLLOWER_READ_MIN 1024 /* bytes */
+#define FOLLOWER_LAG_FILES 100 /* that one follower_backlog examines; it estimates the others from their last known size */
 
 enum follower_notice_kind {
 	FOLLOWER_NO_MATCH, /* `path` is a pattern */
@@ -92,6 +93,7 @@ void follower_on_rename(struct follower *follower); /* a file was created, renam
 
 /* Looks for new, rotated and deleted files if that is due. Call it even while nothing may be read. */
 void follower_turn(struct follower *follower, msec now);
+void follower_end_turn(struct follower *follower, msec now); /* after a scan that took time: its pause starts only now */
 msec follower_deadline(const struct follower *follower);
 bool follower_has_input(const struct follower *follower); /* false: follower_read would return FOLLOWER_IDLE */
 

@@ -13,13 +13,6 @@
 #define SECOND ((uint64_t)1000000000) /* nanoseconds; pigz drops the fraction of a time */
 #define PACK_WITHIN (60 * SECOND) /* from a copy to the end of its compression */
 
-static bool is_of_log(const struct followed *file, const char *log)
-{
-	return file->state != FOLLOWED_DROPPED &&
-		(strcmp(file->origin, log) == 0 ||
-			(rotated_name_shares_directory(file->origin, log) && rotated_name_derives(file->origin, log)));
-}
-
 static bool is_archive_of(const char *archive, const char *path)
 {
 	return strncmp(archive, path, strlen(path)) == 0 && strcmp(archive + strlen(path), ".gz") == 0;
@@ -39,21 +32,30 @@ uint64_t follower_covered_until(const struct followed *file, uint64_t time)
 	return time - (time > 1 && file->position.offset == 0 && strcmp(file->path, file->origin) == 0); /* 0 means unknown */
 }
 
+/* The time that the position of the file had at the last scan; 0: it had none. */
+static uint64_t known_time(const struct directory_scan *scan, const struct followed *file)
+{
+	if (file->id == 0 || file->id > scan->last_id)
+		return 0;
+	return file->state == FOLLOWED_OPEN && file->scanned_time != 0 ? file->scanned_time : file->position.modified;
+}
+
+uint64_t follower_newest_known(const struct directory_scan *scan)
+{
+	uint64_t newest = 0;
+
+	for (const struct followed *file = NULL; (file = follower_next(scan->follower, NULL, file));)
+		newest = u64_max(newest, known_time(scan, file));
+	return newest;
+}
+
 uint64_t follower_known_until(const struct directory_scan *scan, const char *log)
 {
-	uint64_t of_log = 0, of_all = 0;
+	uint64_t of_log = 0;
 
-	for (const struct followed *file = NULL; (file = follower_next(scan->follower, NULL, file));) {
-		if (file->id == 0 || file->id > scan->last_id)
-			continue;
-		uint64_t time = file->state == FOLLOWED_OPEN && file->scanned_time != 0 ? file->scanned_time
-											: file->position.modified;
-		of_all = u64_max(of_all, time);
-		time = follower_covered_until(file, time);
-		if (time > of_log && is_of_log(file, log))
-			of_log = time;
-	}
-	return of_log != 0 ? of_log : of_all;
+	for (const struct followed *file = NULL; (file = follower_next_of_log(scan->follower, log, file));)
+		of_log = u64_max(of_log, follower_covered_until(file, known_time(scan, file)));
+	return of_log != 0 ? of_log : scan->newest_known;
 }
 
 /* ---- by time ---- */
@@ -65,8 +67,8 @@ static bool is_claimed(const struct follower *follower, uint64_t time, const str
 
 	if (time == old->position.modified && strcmp(old->path, old->origin) != 0)
 		return false;
-	for (const struct followed *other = NULL; (other = follower_next(follower, NULL, other));)
-		if (other != old && other->position.modified == time && is_of_log(other, old->origin) &&
+	for (const struct followed *other = NULL; (other = follower_next_of_log(follower, old->origin, other));)
+		if (other != old && other->position.modified == time &&
 			(strcmp(other->path, other->origin) != 0 || (other->is_finished && other->position.offset > 0)) &&
 			(precedes_old || other->state != FOLLOWED_GONE || other->position.offset > 0))
 			return true;
@@ -80,13 +82,40 @@ static bool may_hold(const struct directory_scan *scan, const struct scanned_nam
 
 	if (!follower_is_sought(old) || !follower_wants(scan->follower, old->origin))
 		return false;
-	if (name->origin ? !is_of_log(old, name->origin) : !rotated_name_derives(name->listed.path, old->origin))
+	if (name->origin ? !follower_is_of_log(old, name->origin) : !rotated_name_derives(name->listed.path, old->origin))
 		return false;
 	bool may_be_older = old->state == FOLLOWED_TRUNCATED ||
 		(strcmp(old->path, old->origin) != 0 && !rotated_name_is_gzip(old->path) && name->listed.facts.born >= known);
 	if (time < known && (!may_be_older || old->is_finished || lists_archive(scan, old->origin, time + 1, known)))
 		return false;
 	return (old->position.offset > 0 || name->role == NAME_ROTATED) && !is_claimed(scan->follower, time, old);
+}
+
+/* They select the files that may_hold can accept. */
+static struct queue source_keys(const struct scanned_name *name)
+{
+	return name->origin ? follower_log_keys(name->origin) : follower_related_keys(name->listed.path);
+}
+
+static bool may_hold_any(const struct directory_scan *scan, const struct scanned_name *name)
+{
+	struct queue keys = source_keys(name);
+	const struct followed *old = follower_next_related(scan->follower, &keys, NULL);
+
+	while (old && !may_hold(scan, name, old))
+		old = follower_next_related(scan->follower, &keys, old);
+	queue_fini(&keys);
+	return old != NULL;
+}
+
+/* Ends the search for each finished file whose archive is listed. */
+static void give_up_archived(const struct directory_scan *scan)
+{
+	for (struct followed *old = NULL; (old = follower_next(scan->follower, NULL, old));)
+		if (follower_is_sought(old) && old->is_finished &&
+			(old->position.offset > 0 || rotated_name_is_gzip(old->path)) &&
+			lists_archive(scan, old->origin, old->position.modified, old->position.modified))
+			follower_give_up(scan->follower, scan->now, old);
 }
 
 /* Whether an archive of this time is the last one that was completed before the file was deleted. */
@@ -100,12 +129,17 @@ static bool replaces(const struct directory_scan *scan, const char *log, uint64_
 
 static bool has_listed_source(const struct directory_scan *scan, const struct listed_file *archive)
 {
-	for (const struct scanned_name *other = scan->name; other < scan->name + scan->names; other++)
+	char *source = memory_copy_text(archive->path);
+	const struct scanned_name *other = NULL;
+
+	source[rotated_name_extension(source) - source] = '\0';
+	while ((other = follower_next_name(scan, source, other)))
 		if (other->origin && is_archive_of(archive->path, other->listed.path) &&
 			(other->listed.facts.modified <= u64_max(archive->facts.modified, archive->facts.changed) ||
 				other->listed.facts.born > archive->facts.born))
-			return true;
-	return false;
+			break;
+	memory_free(source);
+	return other != NULL;
 }
 
 /* Whether the source was deleted after the compression, and is still open. */
@@ -115,8 +149,8 @@ static bool has_open_source(const struct directory_scan *scan, struct scanned_na
 	uint64_t time = name->listed.facts.modified;
 	struct file_facts facts;
 
-	for (const struct followed *file = NULL; name->origin && (file = follower_next(follower, NULL, file));) {
-		if (file->handle < 0 || file->role != NAME_NONE || !is_of_log(file, name->origin) ||
+	for (const struct followed *file = NULL; name->origin && (file = follower_next_of_log(follower, name->origin, file));) {
+		if (file->handle < 0 || file->role != NAME_NONE ||
 			follower->options.ops->describe(follower->options.files, file->handle, &facts) != 0)
 			continue;
 		if (replaces(scan, name->origin, time, &facts) &&
@@ -142,20 +176,19 @@ static bool is_overlooked(const struct directory_scan *scan, const struct scanne
 		follows_sought |= (is_sought || file->review_scan == scan->follower->scans) &&
 			file->position.modified < facts->modified;
 	}
-	for (const struct scanned_name *other = scan->name; facts->born > known_until && other < scan->name + scan->names;
-		other++)
-		if (other->origin && other->listed.facts.modified >= known_until && other->listed.facts.born <= facts->born &&
-			strcmp(other->origin, name->origin) == 0 &&
+	for (const struct scanned_name *other = NULL;
+		facts->born > known_until && (other = follower_next_rotated(scan, name->origin, other));)
+		if (other->listed.facts.modified >= known_until && other->listed.facts.born <= facts->born &&
 			rotated_name_compare(other->listed.path, name->listed.path) < 0)
 			return true;
 	return follows_sought;
 }
 
-enum followed_packing follower_judge_archive(const struct directory_scan *scan, struct scanned_name *name)
+enum followed_packing follower_judge_archive(struct directory_scan *scan, struct scanned_name *name)
 {
 	struct follower *follower = scan->follower;
 	uint64_t time = name->listed.facts.modified, known_until = name->origin ? follower_known_until(scan, name->origin) : 0;
-	bool is_new = name->origin && (time > known_until || is_overlooked(scan, name, known_until)), is_sought = false;
+	bool is_new = name->origin && (time > known_until || is_overlooked(scan, name, known_until));
 	bool predates_pattern = name->origin && !follower->options.has_lost_positions &&
 		!follower_matches(follower->known.item, scan->known, name->origin);
 
@@ -163,14 +196,10 @@ enum followed_packing follower_judge_archive(const struct directory_scan *scan, 
 		name->is_skipped = !lists_archive(scan, name->origin, time + 1, UINT64_MAX);
 		is_new = false;
 	}
-	for (struct followed *old = NULL; (old = follower_next(follower, NULL, old));) {
-		if (follower_is_sought(old) && old->is_finished &&
-			(old->position.offset > 0 || rotated_name_is_gzip(old->path)) &&
-			lists_archive(scan, old->origin, old->position.modified, old->position.modified))
-			follower_give_up(follower, scan->now, old);
-		is_sought = is_sought || may_hold(scan, name, old);
-	}
-	if (!has_open_source(scan, name) && (is_new || is_sought) && !has_listed_source(scan, &name->listed))
+	if (!scan->has_judged_archive)
+		give_up_archived(scan);
+	scan->has_judged_archive = true;
+	if (!has_open_source(scan, name) && (is_new || may_hold_any(scan, name)) && !has_listed_source(scan, &name->listed))
 		return is_new ? PACKING_NEW : PACKING_OLD;
 	if (predates_pattern && follower_wants(follower, name->listed.path) &&
 		!rotated_name_is_plain(name->listed.path, name->origin))
@@ -188,8 +217,8 @@ static bool is_short_copy(const struct directory_scan *scan, const struct follow
 	struct file_position position = old->position;
 	uint64_t time = archive->facts.modified, known = position.modified, previous = 0;
 
-	for (const struct followed *other = NULL; (other = follower_next(scan->follower, NULL, other));)
-		if (other->position.modified < known && is_of_log(other, old->origin))
+	for (const struct followed *other = NULL; (other = follower_next_of_log(scan->follower, old->origin, other));)
+		if (other->position.modified < known)
 			previous = u64_max(previous, other->position.modified);
 	position.modified = UINT64_MAX;
 	return old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) == 0 && time < known + PACK_WITHIN &&
@@ -202,14 +231,16 @@ static bool is_short_copy(const struct directory_scan *scan, const struct follow
 static struct followed *find_predecessor(const struct directory_scan *scan, const struct scanned_name *name,
 	const struct followed *archive)
 {
+	struct queue keys = source_keys(name);
 	struct followed *best = NULL;
 
-	for (struct followed *old = NULL; (old = follower_next(scan->follower, NULL, old));)
+	for (struct followed *old = NULL; (old = follower_next_related(scan->follower, &keys, old));)
 		if ((!best || old->position.offset > best->position.offset) && may_hold(scan, name, old) &&
 			(follower_continues(scan->follower, archive->handle, &old->position) ||
 				(archive->facts.is_damaged && follower_shares_head(scan->follower, archive, &old->position)) ||
 				(!best && is_short_copy(scan, archive, old))))
 			best = old;
+	queue_fini(&keys);
 	return best;
 }
 
@@ -245,8 +276,8 @@ static bool repeats_generation(const struct directory_scan *scan, const struct f
 	bool was_skipped = old && archive->packing == PACKING_OLD && archive->facts.modified != old->position.modified;
 	bool tries_gone = (!old || old->position.offset == 0) && (size >= FOLLOWER_SAMPLE || (size > 0 && was_skipped));
 
-	for (const struct followed *known = NULL; (known = follower_next(follower, NULL, known));) {
-		if (known == archive || !is_of_log(known, archive->origin))
+	for (const struct followed *known = NULL; (known = follower_next_of_log(follower, archive->origin, known));) {
+		if (known == archive)
 			continue;
 		if (tries_gone && known->state == FOLLOWED_GONE && known->position.offset == size &&
 			!lists_archive(scan, archive->origin, known->position.modified, known->position.modified) &&
@@ -265,11 +296,10 @@ static struct followed *find_packed_copy(const struct directory_scan *scan, cons
 {
 	uint64_t time = archive->facts.modified;
 
-	for (struct followed *copy = NULL; (copy = follower_next(scan->follower, NULL, copy));)
+	for (struct followed *copy = NULL; (copy = follower_next_of_log(scan->follower, archive->origin, copy));)
 		if (copy->handle >= 0 && copy->packing == PACKING_NONE && copy->facts.is_deleted &&
-			strcmp(copy->path, copy->origin) != 0 && is_of_log(copy, archive->origin) &&
-			copy->facts.size == archive->facts.size && time < copy->facts.modified &&
-			!lists_archive(scan, archive->origin, time + 1, copy->facts.changed) &&
+			strcmp(copy->path, copy->origin) != 0 && copy->facts.size == archive->facts.size &&
+			time < copy->facts.modified && !lists_archive(scan, archive->origin, time + 1, copy->facts.changed) &&
 			follower_is_prefix(scan->follower, archive, copy))
 			return copy;
 	return NULL;
@@ -277,18 +307,16 @@ static struct followed *find_packed_copy(const struct directory_scan *scan, cons
 
 bool follower_is_beside_generation(const struct follower *follower, const struct followed *file)
 {
-	for (size_t i = 0; i < follower->files; i++)
-		if (follower->file[i]->id != 0 && is_of_log(follower->file[i], file->origin) &&
-			rotated_name_shares_olddir(follower->file[i]->path, file->path))
+	for (const struct followed *other = NULL; (other = follower_next_of_log(follower, file->origin, other));)
+		if (other->id != 0 && rotated_name_shares_olddir(other->path, file->path))
 			return true;
 	return false;
 }
 
 static void store_skipped(const struct directory_scan *scan, const struct scanned_name *name)
 {
-	for (const struct followed *known = NULL; (known = follower_next(scan->follower, NULL, known));)
-		if (known->state == FOLLOWED_GONE && known->position.modified == name->listed.facts.modified &&
-			is_of_log(known, name->origin))
+	for (const struct followed *known = NULL; (known = follower_next_of_log(scan->follower, name->origin, known));)
+		if (known->state == FOLLOWED_GONE && known->position.modified == name->listed.facts.modified)
 			return;
 	struct followed *file = follower_add(scan->follower);
 

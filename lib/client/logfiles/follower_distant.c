@@ -8,6 +8,8 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
+#define KEYS_PER_FOUND 4
+
 size_t follower_count_since(const struct directory_scan *scan, const char *log, uint64_t time)
 {
 	size_t count = 0;
@@ -82,19 +84,38 @@ static enum name_role role_for_same_name(const struct directory_scan *scan, cons
 	return NAME_OTHER;
 }
 
-/* Appends the files of one log to `out`. If several logs claim a file, follower_find_name prefers the best role. */
-static void claim(const struct directory_scan *scan, const struct followed *file, const struct queue *found, struct queue *out)
+/* Indexes the files that are not in the listing by inode, by name, and by the names that they derive from. */
+static struct slot_index index_found(const struct directory_scan *scan, const struct queue *found)
 {
-	const struct listed_file *listed = found->item, *moved = NULL;
+	const struct listed_file *listed = found->item;
+	struct slot_index index = {0};
 
-	for (size_t i = 0; i < found->count && !follower_find_name(scan, &file->facts); i++)
-		if (file_facts_match(&file->facts, &listed[i].facts))
-			moved = &listed[i];
+	slot_index_reset(&index, KEYS_PER_FOUND * found->count);
 	for (size_t i = 0; i < found->count; i++) {
-		struct scanned_name name = {.listed = listed[i]};
-
 		if (listed[i].error != 0 || follower_find_name(scan, &listed[i].facts))
 			continue;
+		slot_index_add(&index, slot_index_number_key(listed[i].facts.inode), i);
+		slot_index_add(&index, slot_index_text_key(rotated_name_base(listed[i].path)), i);
+		follower_index_sources(&index, 0, listed[i].path, i);
+	}
+	return index;
+}
+
+/* Appends the files of one log to `out`. If several logs claim a file, follower_find_name prefers the best role. */
+static void claim(const struct directory_scan *scan, const struct followed *file, const struct listed_file *listed,
+	const struct slot_index *index, struct queue *out)
+{
+	struct queue keys = follower_base_keys(file->origin);
+	const struct listed_file *moved = NULL;
+
+	*(uint64_t *)queue_put(&keys, sizeof(uint64_t)) = slot_index_number_key(file->facts.inode);
+	for (size_t i = 0; !follower_find_name(scan, &file->facts) && (i = slot_index_next_of(index, &keys, i)) != SIZE_MAX;
+		i++)
+		if (file_facts_match(&file->facts, &listed[i].facts))
+			moved = &listed[i];
+	for (size_t i = 0; (i = slot_index_next_of(index, &keys, i)) != SIZE_MAX; i++) {
+		struct scanned_name name = {.listed = listed[i]};
+
 		name.role = role_for(scan, file, &listed[i], &name.evidence);
 		if (name.role == NAME_NONE && moved && !follower_is_positioned(scan->follower, &listed[i].facts))
 			name.role = role_for_same_name(scan, file, moved, &name);
@@ -104,32 +125,33 @@ static void claim(const struct directory_scan *scan, const struct followed *file
 		name.origin = memory_copy_text(file->origin);
 		*(struct scanned_name *)queue_put(out, sizeof name) = name;
 	}
+	queue_fini(&keys);
 }
 
 void follower_search_distant(const struct directory_scan *scan, struct queue *out)
 {
 	const struct follower *follower = scan->follower;
-	struct queue sought = {0}, trees = {0}, found = {0};
+	struct queue sought = {0}, found = {0};
+	struct text_set trees = {0};
 	struct listed_file listed;
-	char *tree;
 
 	for (const struct followed *file = NULL; follower->scans == 1 && (file = follower_next(follower, NULL, file));) {
 		if (!needs_search(scan, file))
 			continue;
 		struct sought_file wanted = {file->facts.inode, rotated_name_base(file->origin)};
 		*(struct sought_file *)queue_put(&sought, sizeof wanted) = wanted;
-		follower_add_unique(&trees, follower_parent_directory(file->origin));
+		text_set_add(&trees, follower_parent_directory(file->origin));
 	}
-	while (queue_take(&trees, &tree, sizeof tree)) {
-		follower->options.ops->search(follower->options.files, tree, SEARCH_TREE, &sought, &found);
-		memory_free(tree);
-	}
+	for (size_t i = 0; i < trees.count; i++)
+		follower->options.ops->search(follower->options.files, trees.text[i], SEARCH_TREE, &sought, &found);
+	struct slot_index index = index_found(scan, &found);
 	for (const struct followed *file = NULL; found.count > 0 && (file = follower_next(follower, NULL, file));)
 		if (needs_search(scan, file))
-			claim(scan, file, &found, out);
+			claim(scan, file, found.item, &index, out);
 	while (queue_take(&found, &listed, sizeof listed))
 		memory_free(listed.path);
 	queue_fini(&sought);
-	queue_fini(&trees);
+	text_set_fini(&trees);
+	slot_index_fini(&index);
 	queue_fini(&found);
 }

@@ -1,7 +1,8 @@
 /*
  * follower_internal.h - the state that the parts of the follower share.
  *
- *      follower.c           the table of files, events and warnings
+ *      follower.c           the table of files, and events
+ *      follower_backlog.c   counts the unread lines, and reports lasting problems
  *      follower_lookup.c    indexes of the table and of the listing
  *      follower_content.c   compares files with positions and with each other
  *      follower_scan.c      matches the table with the directories
@@ -21,7 +22,7 @@
 
 #include "core/base/checksum.h"
 #include "client/logfiles/follower.h"
-#include "client/logfiles/slot_index.h"
+#include "client/logfiles/text_set.h"
 
 #define FOLLOWER_SAMPLE FOLLOWER_READ_MIN /* bytes that are compared at each end of the part that was read */
 #define FOLLOWER_WINDOW ((size_t)64 * 1024) /* bytes in one read */
@@ -97,12 +98,16 @@ struct follower {
 	struct followed **file;
 	size_t files, capacity;
 	struct slot_index lookup, name_lookup; /* of `file`, and of the names of the current scan */
-	size_t cursor; /* for round-robin reading */
+	struct slot_index unplaced_lookup; /* of the files without a position, while a scan places them */
+	uint64_t *may_be_ready; /* a bit for each index of `file`; it is set at least while the file is ready */
+	size_t cursor, lag_cursor; /* indexes at which the next read and the next follower_backlog start */
 	uint64_t last_id;
 	struct queue known; /* char *: the patterns of this run and earlier ones whose old files were skipped */
 	struct queue problems; /* struct follower_problem */
+	struct slot_index problem_lookup;
 	uint64_t scans;
 	msec scan_at, scan_not_before, routine_scan_at;
+	msec scan_pause; /* after the last scan */
 	bool was_paused; /* this scan is later than the routine one was due */
 	char *failed_path; /* of the line that caused FOLLOWER_FAILED */
 	bool has_input;
@@ -128,7 +133,10 @@ struct directory_scan {
 	size_t names, capacity;
 	uint64_t last_id; /* before this scan */
 	size_t known; /* patterns, before this scan */
+	uint64_t newest_known; /* the last result of follower_newest_known */
+	struct queue reviewed; /* struct followed *: those whose review_scan this is, oldest first; for the last checks */
 	bool is_stale; /* a name has changed since the listing */
+	bool has_judged_archive;
 };
 
 /* follower.c */
@@ -151,10 +159,13 @@ const char *follower_real_path(const struct listed_file *listed);
 /* Whether the file has not changed for `span`. If not, a scan follows when that time is over. */
 bool follower_has_waited(struct follower *follower, msec now, const struct followed *file, msec span);
 void follower_scan_by(struct follower *follower, msec when);
-/* Reports the condition once for as long as every scan finds it. */
-void follower_note_problem(struct follower *follower, msec now, struct follower_notice notice);
 /* Returns true if a read has failed. The file is then closed, and a later scan opens it again. */
 bool follower_check_error(struct follower *follower, msec now, struct followed *file);
+
+/* follower_backlog.c */
+/* Reports the condition once for as long as every scan finds it. */
+void follower_note_problem(struct follower *follower, msec now, struct follower_notice notice);
+void follower_forget_problems(struct follower *follower, uint64_t scan); /* those that only earlier scans found */
 
 /* follower_lookup.c: an iteration starts and ends with NULL, and has the order of the table or of the listing. */
 void follower_index(struct follower *follower, const struct followed *file); /* after its numbers have changed */
@@ -166,11 +177,32 @@ struct followed *follower_next(const struct follower *follower, const char *log,
 struct followed *follower_next_at(const struct follower *follower, const char *path, const struct followed *after);
 /* The files that had this id, inode or handle when they were last indexed, and possibly others. */
 struct followed *follower_next_by_number(const struct follower *follower, uint64_t number, const struct followed *after);
-struct queue follower_related_keys(const char *path); /* the caller frees them with queue_fini */
-/* The files whose path or origin is that path, or one from which it derives, and possibly others. */
+bool follower_is_of_log(const struct followed *file, const char *log); /* its origin is `log`, or a rotated form beside it */
+struct followed *follower_next_of_log(const struct follower *follower, const char *log, const struct followed *after);
+void follower_set_ready(struct follower *follower, struct followed *file);
+struct followed *follower_next_ready(struct follower *follower, size_t from); /* at or after that index */
+
+/* Each list of keys selects the files that its comment names, and possibly others. The caller frees it with queue_fini. */
+struct queue follower_related_keys(const char *path); /* their path or origin is that path, or one from which it derives */
+struct queue follower_local_keys(const char *path, const char *neighbour); /* only those in the directory of `neighbour` */
+struct queue follower_base_keys(const char *path); /* their path or origin has the same file name */
+struct queue follower_log_keys(const char *log); /* as follower_is_of_log */
+struct queue follower_backup_keys(const char *path); /* that path is their origin, or a backup of it */
 struct followed *follower_next_related(const struct follower *follower, const struct queue *keys, const struct followed *after);
+
+void follower_index_unplaced(struct follower *follower); /* valid until the table changes its order */
+/* For follower_next_unplaced: their path is that of `log`, or `other`; or it may be a rotated form of `log`. */
+struct queue follower_successor_keys(const char *log, const char *other);
+struct followed *follower_next_unplaced(const struct follower *follower, const struct queue *keys,
+	const struct followed *after);
+
+/* Adds the slot under each file name from which `path` may derive. Its key is the sum of that name's and of `scope`. */
+void follower_index_sources(struct slot_index *index, uint64_t scope, const char *path, size_t slot);
 void follower_index_name(const struct directory_scan *scan, const struct scanned_name *name); /* after its origin has changed */
 void follower_index_names(const struct directory_scan *scan); /* after the listing has changed */
+/* The names that are `path`, have it as their origin, or are its compressed forms; and possibly others. */
+const struct scanned_name *follower_next_name(const struct directory_scan *scan, const char *path,
+	const struct scanned_name *after);
 /* The names whose origin is `log`. */
 const struct scanned_name *follower_next_rotated(const struct directory_scan *scan, const char *log,
 	const struct scanned_name *after);
@@ -195,7 +227,6 @@ bool follower_is_prefix(struct follower *follower, const struct followed *part, 
 bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
 
 /* follower_moved.c */
-bool follower_add_unique(struct queue *texts, char *text); /* takes `text`; false: it was there already */
 char *follower_parent_directory(const char *path); /* of the file's directory, with a slash; the caller frees it */
 bool follower_is_positioned(const struct follower *follower, const struct file_facts *facts); /* some of it was read */
 void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */
@@ -213,9 +244,10 @@ void follower_search_distant(const struct directory_scan *scan, struct queue *ou
 bool follower_is_beside_generation(const struct follower *follower, const struct followed *file); /* a placed one of its log */
 /* The last time that a position of this `time` accounts for. An unread log may reappear in an archive with exactly its time. */
 uint64_t follower_covered_until(const struct followed *file, uint64_t time);
+uint64_t follower_newest_known(const struct directory_scan *scan); /* the same as the next, of all logs */
 uint64_t follower_known_until(const struct directory_scan *scan, const char *log); /* as of the last scan */
 /* Returns PACKING_NONE if the gzip file need not be opened, and then sets is_taken unless its lines may be missed. */
-enum followed_packing follower_judge_archive(const struct directory_scan *scan, struct scanned_name *name);
+enum followed_packing follower_judge_archive(struct directory_scan *scan, struct scanned_name *name);
 void follower_place_archives(const struct directory_scan *scan); /* leaves only unknown generations unplaced */
 
 /* follower_lines.c */
@@ -257,6 +289,7 @@ void follower_check_gap(const struct directory_scan *scan, const struct followed
 void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);
 void follower_check_rewrite(const struct follower *follower, const struct followed *old); /* no file continues `old` */
 void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name);
+struct queue follower_list_reviewed(const struct follower *follower); /* for scan->reviewed; the caller frees it */
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_unanchored(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_respelled(const struct directory_scan *scan, const struct listed_file *listed);
@@ -269,6 +302,7 @@ uint64_t follower_newest_archive(const struct directory_scan *scan, const char *
 struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts);
 
 /* follower_rotation.c */
+bool follower_is_unplaced(const struct followed *file);
 bool follower_is_in_transit(const struct followed *file);
 void follower_place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position);
 void follower_give_up(struct follower *follower, msec now, struct followed *file); /* warns unless it is finished */

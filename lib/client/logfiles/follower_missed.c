@@ -1,4 +1,6 @@
 /* follower_missed.c - warns of lines that no position accounts for, from the times of the files that are not read. */
+#include <stdlib.h>
+
 #include "core/base/minmax.h"
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
@@ -48,14 +50,17 @@ static bool is_of_unseen_log(const struct directory_scan *scan, const struct lis
 	const struct follower *follower = scan->follower;
 	bool is_new = follower->scans == 1;
 
-	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
-		bool is_of_log = strcmp(file->origin, origin) == 0;
-
-		if (file->id <= scan->last_id && (is_of_log || file->position.modified >= archive->facts.modified))
+	for (const struct followed *file = NULL; (file = follower_next(follower, origin, file));) {
+		if (file->id <= scan->last_id)
 			return false;
-		is_new |= is_of_log;
+		is_new = true;
 	}
-	return is_new && follower_matches(follower->known.item, scan->known, origin);
+	if (!is_new || !follower_matches(follower->known.item, scan->known, origin))
+		return false;
+	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));)
+		if (file->id <= scan->last_id && file->position.modified >= archive->facts.modified)
+			return false;
+	return true;
 }
 
 /* Whether this scan has placed a later generation, and no sought file will get a warning. */
@@ -98,14 +103,37 @@ void follower_check_archive(const struct directory_scan *scan, const struct list
 		follower_notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
 }
 
+static int compare_times(const void *a, const void *b)
+{
+	uint64_t one = (*(struct followed *const *)a)->facts.modified, other = (*(struct followed *const *)b)->facts.modified;
+
+	return (one > other) - (one < other);
+}
+
+struct queue follower_list_reviewed(const struct follower *follower)
+{
+	struct queue reviewed = {0};
+
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));)
+		if (file->review_scan == follower->scans)
+			*(struct followed **)queue_put(&reviewed, sizeof(struct followed *)) = file;
+	if (reviewed.count > 0)
+		qsort(reviewed.item, reviewed.count, sizeof(struct followed *), compare_times);
+	return reviewed;
+}
+
 /* If a file of the log got a name of an unknown style, such as app.log.Monday, its neighbours may be later generations. */
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed)
 {
 	const struct follower *follower = scan->follower;
+	const struct followed *const *reviewed = scan->reviewed.item;
 
-	for (const struct followed *file = NULL; listed->facts.size > 0 && (file = follower_next(follower, NULL, file));) {
-		if (file->review_scan != follower->scans || listed->facts.modified < file->facts.modified ||
-			!rotated_name_shares_directory(listed->path, file->path))
+	for (size_t i = 0; listed->facts.size > 0 && i < scan->reviewed.count; i++) {
+		const struct followed *file = reviewed[i];
+
+		if (listed->facts.modified < file->facts.modified)
+			return;
+		if (!rotated_name_shares_directory(listed->path, file->path))
 			continue;
 		if (rotated_name_derives(listed->path, file->origin) ||
 			(strcmp(rotated_name_extension(listed->path), rotated_name_extension(file->path)) == 0 &&
@@ -259,7 +287,7 @@ static bool has_late_successor(const struct directory_scan *scan, const struct f
 {
 	if (scan->follower->scans != 1 || file->rotation_scan != 1)
 		return false;
-	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+	for (const struct scanned_name *name = NULL; (name = follower_next_name(scan, file->origin, name));)
 		if ((strcmp(name->listed.path, file->origin) == 0 ||
 			    (name->origin && strcmp(name->origin, file->origin) == 0 &&
 				    name->listed.facts.born <= name->listed.facts.modified)) &&

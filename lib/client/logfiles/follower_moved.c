@@ -12,19 +12,22 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
-bool follower_add_unique(struct queue *texts, char *text)
-{
-	char **known = texts->item;
+#define KEYS_PER_STRAY 4
 
-	for (size_t i = 0; i < texts->count; i++) {
-		if (strcmp(known[i], text) == 0) {
-			memory_free(text);
-			return false;
-		}
-	}
-	*(char **)queue_put(texts, sizeof text) = text;
-	return true;
-}
+/* The listed names with the role NAME_OTHER, and the examples that they were compared with. */
+struct adoption {
+	const struct directory_scan *scan;
+	struct slot_index strays; /* by their olddir, and by the names that they derive from; empty until the first example */
+	struct text_set ways; /* the directories of an example's origin and of its path */
+	struct queue oldest; /* uint64_t for each way: the least time of its examples */
+};
+
+/* What classify_found needs to know of all files. */
+struct search_context {
+	const struct directory_scan *scan;
+	uint64_t newest; /* the latest time of a position */
+	struct slot_index unread; /* the listed logs without a position, by their file name */
+};
 
 /* Returns `name` in the directory of `path`. The caller frees it. */
 static char *beside(const char *path, const char *name)
@@ -90,18 +93,15 @@ static char *directory_pattern(const char *path)
 void follower_list(const struct follower *follower, struct queue *out)
 {
 	const struct follower_options *options = &follower->options;
-	struct queue patterns = {0};
-	char *pattern;
+	struct text_set patterns = {0};
 
 	for (size_t i = 0; i < options->patterns; i++)
-		*(char **)queue_put(&patterns, sizeof pattern) = memory_copy_text(options->pattern[i]);
+		text_set_add(&patterns, memory_copy_text(options->pattern[i]));
 	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));)
 		if (file->path[0] == '/' && is_in_olddir(file) && follower_wants(follower, file->origin))
-			follower_add_unique(&patterns, directory_pattern(file->path));
-	options->ops->list(options->files, patterns.item, patterns.count, out);
-	while (queue_take(&patterns, &pattern, sizeof pattern))
-		memory_free(pattern);
-	queue_fini(&patterns);
+			text_set_add(&patterns, directory_pattern(file->path));
+	options->ops->list(options->files, (const char *const *)patterns.text, patterns.count, out);
+	text_set_fini(&patterns);
 }
 
 /* The log in the directory of `neighbour` of which `path` has a rotated name, or NULL. The caller frees it. */
@@ -147,11 +147,64 @@ static char *origin_by_example(const struct directory_scan *scan, const struct f
 	return NULL;
 }
 
-static void adopt_beside(const struct directory_scan *scan, const struct followed *moved)
+static uint64_t olddir_key(const char *path)
 {
+	return slot_index_key(rotated_name_olddir_prefix(path));
+}
+
+static void index_strays(struct adoption *adoption)
+{
+	const struct directory_scan *scan = adoption->scan;
+	size_t count = 0;
+
+	for (size_t i = 0; i < scan->names; i++)
+		count += scan->name[i].role == NAME_OTHER;
+	slot_index_reset(&adoption->strays, KEYS_PER_STRAY * count);
+	for (size_t i = 0; i < scan->names; i++) {
+		const char *path = scan->name[i].listed.path;
+
+		if (scan->name[i].role != NAME_OTHER)
+			continue;
+		slot_index_add(&adoption->strays, olddir_key(path), i);
+		follower_index_sources(&adoption->strays, olddir_key(path), path, i);
+	}
+}
+
+/* Whether no earlier example took the same way, and was at least as old. */
+static bool shows_new_way(struct adoption *adoption, const struct followed *moved)
+{
+	char *directory = beside(moved->path, ""), *way = beside(moved->origin, directory);
+	size_t known = text_set_find(&adoption->ways, way);
+
+	memory_free(directory);
+	if (text_set_add(&adoption->ways, way)) {
+		*(uint64_t *)queue_put(&adoption->oldest, sizeof(uint64_t)) = moved->position.modified;
+		return true;
+	}
+	uint64_t *oldest = (uint64_t *)adoption->oldest.item + known;
+	bool is_older = moved->position.modified < *oldest;
+
+	*oldest = u64_min(*oldest, moved->position.modified);
+	return is_older;
+}
+
+/* An example applies to the rotated forms of its own log. To other names, it applies only if it has no such form itself, or if
+ * it is in an olddir. In the latter case, only its way and its time matter. */
+static void adopt_beside(struct adoption *adoption, const struct followed *moved)
+{
+	const struct directory_scan *scan = adoption->scan;
+
 	if (strcmp(moved->path, moved->origin) == 0 || !follower_wants(scan->follower, moved->origin))
 		return;
-	for (struct scanned_name *name = scan->name; name < scan->name + scan->names; name++) {
+	if (adoption->strays.buckets == 0)
+		index_strays(adoption);
+	bool applies_to_all = is_in_olddir(moved) ? shows_new_way(adoption, moved)
+						  : !rotated_name_derives(moved->path, moved->origin);
+	uint64_t key = olddir_key(moved->path) + (applies_to_all ? 0 : slot_index_text_key(rotated_name_base(moved->origin)));
+
+	for (size_t i = 0; (i = slot_index_next(&adoption->strays, key, i)) != SIZE_MAX; i++) {
+		struct scanned_name *name = &scan->name[i];
+
 		if (name->role != NAME_OTHER || !rotated_name_shares_olddir(name->listed.path, moved->path))
 			continue;
 		char *origin = origin_by_example(scan, moved, &name->listed);
@@ -164,20 +217,32 @@ static void adopt_beside(const struct directory_scan *scan, const struct followe
 	}
 }
 
+static void end_adoption(struct adoption *adoption)
+{
+	slot_index_fini(&adoption->strays);
+	text_set_fini(&adoption->ways);
+	queue_fini(&adoption->oldest);
+}
+
 void follower_adopt_names(struct directory_scan *scan)
 {
+	struct adoption adoption = {.scan = scan};
+
 	for (size_t i = 0; i < scan->follower->files; i++)
-		adopt_beside(scan, scan->follower->file[i]);
+		adopt_beside(&adoption, scan->follower->file[i]);
+	end_adoption(&adoption);
 }
 
 /* By the next scan, a generation may be compressed, and would then look older than the positions. */
 void follower_adopt_olddirs(const struct directory_scan *scan)
 {
 	const struct follower *follower = scan->follower;
+	struct adoption adoption = {.scan = scan};
 
 	for (size_t i = 0; i < follower->files; i++)
 		if (follower->file[i]->review_scan > follower->scans && is_in_olddir(follower->file[i]))
-			adopt_beside(scan, follower->file[i]);
+			adopt_beside(&adoption, follower->file[i]);
+	end_adoption(&adoption);
 	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		const struct scanned_name *name = file->role == NAME_OTHER ? follower_find_name(scan, &file->facts) : NULL;
 
@@ -231,15 +296,13 @@ static bool was_written_unread(const struct directory_scan *scan, const struct f
 
 /* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file nearby
  * may be a generation, unless the log has a position and is known to rotate in its own directory. */
-static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct listed_file *found)
+static bool is_unseen_generation(const struct search_context *search, const char *origin, const struct listed_file *found)
 {
-	uint64_t of_log = 0, of_all = 0;
+	const struct follower *follower = search->scan->follower;
 	bool has_position = false, rotates_in_place = false;
+	uint64_t of_log = 0;
 
-	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
-		of_all = u64_max(of_all, file->position.modified);
-		if (strcmp(file->origin, origin) != 0)
-			continue;
+	for (const struct followed *file = NULL; (file = follower_next(follower, origin, file));) {
 		if (strcmp(file->path, origin) == 0)
 			has_position |= file->state != FOLLOWED_GONE && file->position.offset > 0;
 		else
@@ -247,7 +310,7 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 		of_log = u64_max(of_log, follower_covered_until(file, file->position.modified));
 	}
 	return (!has_position || !rotates_in_place || is_in_own_archive(origin, found->path)) &&
-		found->facts.modified > (of_log != 0 ? of_log : of_all) &&
+		found->facts.modified > (of_log != 0 ? of_log : search->newest) &&
 		follower_matches(follower->known.item, follower->known.count, origin);
 }
 
@@ -276,23 +339,27 @@ static bool is_sibling(const char *log, const char *parent)
 
 /* A sibling directory may be that of another program. So the log must be unread, and be the newer file. It may be absent only
  * if a pattern names it, and the directory has the name of an archive. */
-static const char *unread_log_of(const struct directory_scan *scan, const char *parent, const struct listed_file *file)
+static const char *unread_log_of(const struct search_context *search, const char *parent, const struct listed_file *file)
 {
+	const struct directory_scan *scan = search->scan;
 	const struct follower_options *options = &scan->follower->options;
 
 	for (const char *const *log = options->pattern; log < options->pattern + options->patterns; log++)
 		if (rotated_name_derives(file->path, *log) && rotated_name_is_in_archive(file->path) &&
 			is_unseen_log(scan, *log) && is_sibling(*log, parent))
 			return *log;
-	for (const struct scanned_name *log = scan->name; log < scan->name + scan->names; log++) {
-		if (log->role != NAME_MATCHED || !rotated_name_derives(file->path, log->listed.path) ||
-			log->listed.facts.modified < file->facts.modified ||
-			follower_is_positioned(scan->follower, &log->listed.facts))
-			continue;
-		if (is_sibling(log->listed.path, parent))
-			return log->listed.path;
+	struct queue keys = follower_related_keys(file->path);
+	const char *found = NULL;
+
+	for (size_t i = 0; !found && (i = slot_index_next_of(&search->unread, &keys, i)) != SIZE_MAX; i++) {
+		const struct listed_file *log = &scan->name[i].listed;
+
+		if (rotated_name_derives(file->path, log->path) && log->facts.modified >= file->facts.modified &&
+			is_sibling(log->path, parent))
+			found = log->path;
 	}
-	return NULL;
+	queue_fini(&keys);
+	return found;
 }
 
 /* The log was renamed in its own directory. A later generation must have lived while no other file had the log's name. */
@@ -339,33 +406,72 @@ static bool may_have_existed(const struct directory_scan *scan, const char *log,
 		follower_facts_at(scan, log);
 }
 
-/* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
-static struct scanned_name classify_found(const struct directory_scan *scan, struct listed_file listed)
+/* Returns the first lost file whose content the found one may have, or NULL. */
+static const struct followed *find_lost(const struct directory_scan *scan, const struct listed_file *found)
 {
+	struct queue keys = follower_related_keys(found->path);
+	const struct followed *file = NULL;
+
+	while ((file = follower_next_related(scan->follower, &keys, file))) {
+		bool may_be_short_copy = found->facts.size < file->position.offset &&
+			(file->state == FOLLOWED_TRUNCATED || follower_find_name(scan, &file->facts));
+
+		if ((found->facts.modified >= file->position.modified || may_be_short_copy) &&
+			rotated_name_derives(found->path, file->origin) && is_lost(scan, file))
+			break;
+	}
+	queue_fini(&keys);
+	return file;
+}
+
+/* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
+static struct scanned_name classify_found(const struct search_context *search, struct listed_file listed)
+{
+	const struct directory_scan *scan = search->scan;
 	const struct follower *follower = scan->follower;
 	char *parent = follower_parent_directory(listed.path), *origin = origin_beside(follower, parent, listed.path);
 	const char *sibling = origin || follower_excludes_path(&follower->options, listed.path)
 		? NULL
-		: unread_log_of(scan, parent, &listed);
+		: unread_log_of(search, parent, &listed);
 
 	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
-	if (origin && may_have_existed(scan, origin, listed.path) && is_unseen_generation(follower, origin, &listed)) {
+	if (origin && may_have_existed(scan, origin, listed.path) && is_unseen_generation(search, origin, &listed)) {
 		if (is_in_own_archive(origin, listed.path))
 			return (struct scanned_name){listed, NAME_ROTATED, .origin = origin};
 		if (may_be_generation(scan, origin, &listed))
 			return (struct scanned_name){listed, NAME_OTHER, origin, .evidence = EVIDENCE_WEAK};
 	}
 	memory_free(origin);
-	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
-		bool may_be_short_copy = listed.facts.size < file->position.offset &&
-			(file->state == FOLLOWED_TRUNCATED || follower_find_name(scan, &file->facts));
+	const struct followed *lost = find_lost(scan, &listed);
 
-		if ((listed.facts.modified >= file->position.modified || may_be_short_copy) &&
-			rotated_name_derives(listed.path, file->origin) && is_lost(scan, file))
-			return (struct scanned_name){listed, NAME_OTHER, .origin = memory_copy_text(file->origin)};
+	return lost ? (struct scanned_name){listed, NAME_OTHER, .origin = memory_copy_text(lost->origin)}
+		    : (struct scanned_name){.listed = listed};
+}
+
+/* Empties `found`, and appends the names of interest to `out`. */
+static void classify_all(const struct directory_scan *scan, struct queue *found, struct queue *out)
+{
+	struct search_context search = {.scan = scan};
+	struct listed_file listed;
+
+	for (const struct followed *file = NULL; (file = follower_next(scan->follower, NULL, file));)
+		search.newest = u64_max(search.newest, file->position.modified);
+	slot_index_reset(&search.unread, scan->names);
+	for (size_t i = 0; i < scan->names; i++)
+		if (scan->name[i].role == NAME_MATCHED && !follower_is_positioned(scan->follower, &scan->name[i].listed.facts))
+			slot_index_add(&search.unread, slot_index_text_key(rotated_name_base(scan->name[i].listed.path)), i);
+	while (queue_take(found, &listed, sizeof listed)) {
+		struct scanned_name name = {.role = NAME_NONE};
+
+		if (listed.error == 0 && !follower_find_name(scan, &listed.facts))
+			name = classify_found(&search, listed);
+		if (name.role != NAME_NONE)
+			*(struct scanned_name *)queue_put(out, sizeof name) = name;
+		else
+			memory_free(listed.path);
 	}
-	return (struct scanned_name){.listed = listed};
+	slot_index_fini(&search.unread);
 }
 
 void follower_search(const struct directory_scan *scan, struct queue *out)
@@ -373,14 +479,13 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 	const struct follower *follower = scan->follower;
 	const struct follower_options *options = &follower->options;
 	bool is_restart = (follower->scans == 1 || follower->was_paused) && follower->known.count > 0;
-	struct queue directories = {0}, found = {0};
-	struct listed_file listed;
-	char *directory;
+	struct text_set directories = {0};
+	struct queue found = {0};
 
 	for (size_t i = 0; is_restart && i < options->patterns; i++) {
-		follower_add_unique(&directories, beside(options->pattern[i], ""));
+		text_set_add(&directories, beside(options->pattern[i], ""));
 		if (is_unseen_log(scan, options->pattern[i]))
-			follower_add_unique(&directories, follower_parent_directory(options->pattern[i]));
+			text_set_add(&directories, follower_parent_directory(options->pattern[i]));
 	}
 	for (const struct scanned_name *name = scan->name; follower->known.count > 0 && name < scan->name + scan->names;
 		name++) {
@@ -389,9 +494,9 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 				(name->origin || rotated_name_is_compressed(name->listed.path) ||
 					follower_next(follower, name->listed.path, NULL))))
 			continue;
-		follower_add_unique(&directories, beside(name->listed.path, "")); /* a new log may have been rotated already */
+		text_set_add(&directories, beside(name->listed.path, "")); /* a new log may have been rotated already */
 		if (!follower_is_positioned(follower, &name->listed.facts))
-			follower_add_unique(&directories, follower_parent_directory(name->listed.path));
+			text_set_add(&directories, follower_parent_directory(name->listed.path));
 	}
 	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		bool is_missing = is_lost(scan, file);
@@ -399,24 +504,14 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 		if (is_missing && file->handle >= 0)
 			options->ops->list_around(options->files, file->handle, &found);
 		if (is_missing || was_written_unread(scan, file)) {
-			follower_add_unique(&directories, beside(file->origin, ""));
-			follower_add_unique(&directories, follower_parent_directory(file->origin));
+			text_set_add(&directories, beside(file->origin, ""));
+			text_set_add(&directories, follower_parent_directory(file->origin));
 		}
 	}
-	while (queue_take(&directories, &directory, sizeof directory)) {
-		options->ops->search(options->files, directory, SEARCH_CHILDREN, NULL, &found);
-		memory_free(directory);
-	}
-	while (queue_take(&found, &listed, sizeof listed)) {
-		struct scanned_name name = {.role = NAME_NONE};
-
-		if (listed.error == 0 && !follower_find_name(scan, &listed.facts))
-			name = classify_found(scan, listed);
-		if (name.role != NAME_NONE)
-			*(struct scanned_name *)queue_put(out, sizeof name) = name;
-		else
-			memory_free(listed.path);
-	}
-	queue_fini(&directories);
+	for (size_t i = 0; i < directories.count; i++)
+		options->ops->search(options->files, directories.text[i], SEARCH_CHILDREN, NULL, &found);
+	if (found.count > 0)
+		classify_all(scan, &found, out);
+	text_set_fini(&directories);
 	queue_fini(&found);
 }

@@ -49,17 +49,29 @@ static struct followed *oldest_ready(const struct follower *follower, msec now, 
 	return !file->is_ready || (file->position.offset == 0 && follower->scan_at == 0) ? NULL : file;
 }
 
+static struct followed *choose_between(struct follower *follower, msec now, size_t from, size_t until)
+{
+	for (struct followed *file; (file = follower_next_ready(follower, from)) && file->index < until;
+		from = file->index + 1) {
+		struct followed *oldest = oldest_ready(follower, now, file);
+
+		if (oldest) {
+			follower->cursor = file->index + 1;
+			return oldest;
+		}
+	}
+	return NULL;
+}
+
 static struct followed *next_ready(struct follower *follower, msec now)
 {
-	for (size_t i = 0; follower->has_input && i < follower->files; i++) {
-		struct followed *file = follower->file[follower->cursor++ % follower->files];
+	if (!follower->has_input)
+		return NULL;
+	struct followed *file = choose_between(follower, now, follower->cursor, SIZE_MAX);
 
-		file = file->is_ready ? oldest_ready(follower, now, file) : NULL;
-		if (file)
-			return file;
-	}
-	follower->has_input = false;
-	return NULL;
+	file = file ? file : choose_between(follower, now, 0, follower->cursor);
+	follower->has_input = file != NULL;
+	return file;
 }
 
 /* ---- lines ---- */

@@ -46,21 +46,32 @@ static bool is_part_of(struct follower *follower, const struct followed *file, c
 	return file->facts.modified <= position->modified && follower_is_short_copy(follower, file, position);
 }
 
+static bool repeats(struct follower *follower, msec now, const struct followed *file, const struct followed *known)
+{
+	if (known == file || (known->state == FOLLOWED_COPY && follower_is_rotated(known)))
+		return false;
+	if (rotated_name_is_backup(file->path, known->origin) && is_part_of(follower, file, known))
+		return true;
+	return strcmp(file->path, known->origin) == 0 && follower_is_set_aside(known) && is_part_of(follower, file, known) &&
+		!follower_has_waited(follower, now, file, WRITE_QUIET);
+}
+
 bool follower_only_repeats(struct follower *follower, msec now, const struct followed *file)
 {
-	const char *log = rotated_name_has_backup_word(file->path) ? NULL : file->path;
+	const struct followed *known = NULL;
 
-	for (const struct followed *known = NULL;
-		file->role == NAME_MATCHED && (known = follower_next(follower, log, known));) {
-		if (known == file || (known->state == FOLLOWED_COPY && follower_is_rotated(known)))
+	if (file->role != NAME_MATCHED)
+		return false;
+	if (!rotated_name_has_backup_word(file->path)) {
+		while ((known = follower_next(follower, file->path, known)) && !repeats(follower, now, file, known))
 			continue;
-		if (rotated_name_is_backup(file->path, known->origin) && is_part_of(follower, file, known))
-			return true;
-		if (strcmp(file->path, known->origin) == 0 && follower_is_set_aside(known) &&
-			is_part_of(follower, file, known) && !follower_has_waited(follower, now, file, WRITE_QUIET))
-			return true;
+		return known != NULL;
 	}
-	return false;
+	struct queue keys = follower_backup_keys(file->path);
+	while ((known = follower_next_related(follower, &keys, known)) && !repeats(follower, now, file, known))
+		continue;
+	queue_fini(&keys);
+	return known != NULL;
 }
 
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start)

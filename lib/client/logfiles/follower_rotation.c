@@ -10,7 +10,7 @@
 #define DELETED_MAX 512 /* deleted files that are remembered in case they are unpacked */
 #define GONE_HEAD 64 /* bytes of their heads that are remembered */
 
-static bool is_unplaced(const struct followed *file)
+bool follower_is_unplaced(const struct followed *file)
 {
 	return file->state == FOLLOWED_NEW || file->state == FOLLOWED_COPY;
 }
@@ -50,7 +50,8 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 	file->state = FOLLOWED_NEW;
 	if (file->facts.is_damaged && file->facts.size == 0) /* it would be a prefix of every file */
 		return;
-	struct queue keys = follower_related_keys(file->path);
+	struct queue keys = file->role == NAME_ROTATED ? follower_local_keys(file->path, file->origin)
+						       : follower_related_keys(file->path);
 	for (struct followed *original = NULL;
 		(original = follower_next_related(follower, &keys, original)) && file->state == FOLLOWED_NEW;) {
 		const char *name = follower_is_in_transit(original) ? original->origin : original->path;
@@ -130,7 +131,7 @@ static bool is_rotated_twice(const struct followed *file, const char *origin)
  * lines, a short file is rather the next generation with the same text. */
 static bool may_succeed(const struct followed *file, const struct followed *old)
 {
-	if (!is_unplaced(file) || file->packing != PACKING_NONE)
+	if (!follower_is_unplaced(file) || file->packing != PACKING_NONE)
 		return false;
 	if (follower_is_set_aside(old))
 		return strcmp(file->path, old->origin) == 0;
@@ -144,7 +145,7 @@ static bool may_succeed(const struct followed *file, const struct followed *old)
 
 void follower_place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position)
 {
-	ASSERT(is_unplaced(file) && id != 0);
+	ASSERT(follower_is_unplaced(file) && id != 0);
 	if (file->facts.is_damaged)
 		follower->options.notify(follower->options.listener,
 			&(struct follower_notice){FOLLOWER_DAMAGED, file->path, .offset = file->facts.size});
@@ -160,8 +161,10 @@ void follower_place(struct follower *follower, struct followed *file, uint64_t i
 static void skip_earlier_copies(struct follower *follower, msec now, const struct followed *old,
 	const struct followed *successor)
 {
-	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
-		if (!is_unplaced(file) || !derives_from(file, old->origin))
+	struct queue keys = follower_successor_keys(old->origin, old->origin);
+
+	for (struct followed *file = NULL; (file = follower_next_unplaced(follower, &keys, file));) {
+		if (!follower_is_unplaced(file) || !derives_from(file, old->origin))
 			continue;
 		bool is_copy = follower_is_short_copy(follower, file, &old->position) &&
 			(follower_is_prefix(follower, file, successor) || follower_is_prefix(follower, successor, file));
@@ -171,12 +174,16 @@ static void skip_earlier_copies(struct follower *follower, msec now, const struc
 			follower_place(follower, file, ++follower->last_id, &end);
 		}
 	}
+	queue_fini(&keys);
 }
 
 /* Moves the position of `old` to the oldest new file with the same content, if there is one. */
 static bool hand_over(struct follower *follower, msec now, struct followed *old, bool is_short)
 {
-	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
+	struct queue keys = follower_successor_keys(old->origin, old->path);
+	struct followed *file = NULL;
+
+	while ((file = follower_next_unplaced(follower, &keys, file))) {
 		uint64_t id = old->id;
 
 		if (!may_succeed(file, old))
@@ -196,10 +203,11 @@ static bool hand_over(struct follower *follower, msec now, struct followed *old,
 			skip_earlier_copies(follower, now, old, file);
 			if (file->role == NAME_OTHER)
 				follower_note_move(follower, file);
-			return true;
+			break;
 		}
 	}
-	return false;
+	queue_fini(&keys);
+	return file != NULL;
 }
 
 /* An unfinished older generation shows that the log was followed under another pattern. */
@@ -216,20 +224,21 @@ static bool predates_pattern(const struct follower *follower, const struct follo
 }
 
 /* An unread log must not hide its copy, which may be compressed before the next start (follower_known_until). */
-static uint64_t time_before_copies(const struct queue *copies, const struct followed *file)
+static uint64_t time_before_copies(const struct follower *follower, const struct followed *file)
 {
 	uint64_t time = follower_is_rotated(file) ? file->facts.modified : file->scanned_time;
-	const struct followed *const *copy = copies->item;
+	struct queue keys = follower_successor_keys(file->path, file->path);
 
-	for (size_t i = 0; i < copies->count; i++)
-		if (copy[i]->state == FOLLOWED_COPY && copy[i]->facts.modified - 1 < time && derives_from(copy[i], file->path))
-			time = copy[i]->facts.modified - 1;
+	for (const struct followed *copy = NULL; (copy = follower_next_unplaced(follower, &keys, copy));)
+		if (copy->state == FOLLOWED_COPY && copy->facts.modified - 1 < time && derives_from(copy, file->path))
+			time = copy->facts.modified - 1;
+	queue_fini(&keys);
 	return time;
 }
 
-static void admit(struct follower *follower, msec now, struct followed *file, const struct queue *copies)
+static void admit(struct follower *follower, msec now, struct followed *file)
 {
-	struct file_position position = {.modified = time_before_copies(copies, file)};
+	struct file_position position = {.modified = time_before_copies(follower, file)};
 	bool is_decided = true;
 
 	if (file->role == NAME_OTHER || (file->state == FOLLOWED_COPY && file->role == NAME_NONE && file->facts.is_deleted))
@@ -254,19 +263,6 @@ static void admit(struct follower *follower, msec now, struct followed *file, co
 	follower_check_name(follower, file);
 }
 
-static void admit_all(struct follower *follower, msec now)
-{
-	struct queue copies = {0};
-
-	for (size_t i = 0; i < follower->files; i++)
-		if (follower->file[i]->state == FOLLOWED_COPY)
-			*(struct followed **)queue_put(&copies, sizeof(struct followed *)) = follower->file[i];
-	for (size_t i = 0; i < follower->files; i++)
-		if (is_unplaced(follower->file[i]))
-			admit(follower, now, follower->file[i], &copies);
-	queue_fini(&copies);
-}
-
 /* Copies are detected before truncations. In the other order, a truncation between the two steps would make the copy look like
  * a new file while the original still had the position. */
 void follower_place_new(const struct directory_scan *scan)
@@ -275,7 +271,7 @@ void follower_place_new(const struct directory_scan *scan)
 	msec now = scan->now;
 
 	for (size_t i = 0; i < follower->files; i++) {
-		if (!is_unplaced(follower->file[i]))
+		if (!follower_is_unplaced(follower->file[i]))
 			continue;
 		follower_describe(follower, now, follower->file[i]);
 		detect_copy(follower, now, follower->file[i]);
@@ -288,6 +284,7 @@ void follower_place_new(const struct directory_scan *scan)
 		qsort(follower->file, follower->files, sizeof(struct followed *), compare_age);
 	follower_index_all(follower);
 	follower_place_archives(scan);
+	follower_index_unplaced(follower);
 	for (struct followed *old = NULL; (old = follower_next(follower, NULL, old));) {
 		if (!needs_successor(old) || hand_over(follower, now, old, false))
 			continue;
@@ -297,7 +294,10 @@ void follower_place_new(const struct directory_scan *scan)
 			(void)hand_over(follower, now, old, true);
 	}
 	follower_adopt_olddirs(scan);
-	admit_all(follower, now);
+	follower_index_unplaced(follower);
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower_is_unplaced(follower->file[i]))
+			admit(follower, now, follower->file[i]);
 }
 
 /* ---- old files ---- */

@@ -10,17 +10,24 @@
 
 /* ---- the listing ---- */
 
+/* A wildcard may also match the olddir. The file then belongs to a known log, not to one that never was there. */
+static void prefer_known_log(const struct follower *follower, struct scanned_name *name)
+{
+	struct queue keys = follower_base_keys(name->origin);
+
+	for (const struct followed *file = NULL; (file = follower_next_related(follower, &keys, file));)
+		if (strcmp(rotated_name_base(file->origin), rotated_name_base(name->origin)) == 0 &&
+			follower_wants(follower, file->origin))
+			follower_set_name(&name->origin, file->origin);
+	queue_fini(&keys);
+}
+
 static struct scanned_name classify(const struct follower *follower, struct listed_file listed)
 {
 	struct scanned_name name = {.listed = listed, .origin = follower_origin_of(follower, listed.path)};
 
-	/* A wildcard may also match the olddir. The file then belongs to a known log, not to one that never was there. */
-	bool is_homeless = name.origin && rotated_name_is_in_archive(listed.path) &&
-		!follower_next(follower, name.origin, NULL);
-	for (const struct followed *file = NULL; is_homeless && (file = follower_next(follower, NULL, file));)
-		if (strcmp(rotated_name_base(file->origin), rotated_name_base(name.origin)) == 0 &&
-			follower_wants(follower, file->origin))
-			follower_set_name(&name.origin, file->origin);
+	if (name.origin && rotated_name_is_in_archive(listed.path) && !follower_next(follower, name.origin, NULL))
+		prefer_known_log(follower, &name);
 	name.role = follower_wants(follower, listed.path) ? NAME_MATCHED : name.origin ? NAME_ROTATED : NAME_OTHER;
 	if (name.origin && rotated_name_is_gzip(listed.path))
 		name.role = NAME_ROTATED;
@@ -282,8 +289,8 @@ static bool has_archive(const struct directory_scan *scan, const struct listed_f
 {
 	size_t size = strlen(file->path);
 
-	for (size_t i = 0; i < scan->names; i++) {
-		const struct listed_file *other = &scan->name[i].listed;
+	for (const struct scanned_name *name = NULL; (name = follower_next_name(scan, file->path, name));) {
+		const struct listed_file *other = &name->listed;
 
 		if (strncmp(other->path, file->path, size) == 0 && strrchr(other->path, '.') == other->path + size &&
 			rotated_name_is_compressed(other->path) && other->facts.modified < file->facts.modified)
@@ -383,9 +390,12 @@ static void note_unreadable(const struct directory_scan *scan, const struct scan
 		return;
 	follower_note_problem(follower, scan->now,
 		(struct follower_notice){FOLLOWER_UNREADABLE, follower_real_path(&name->listed), .error = name->listed.error});
-	for (size_t i = 0; i < follower->files; i++)
-		if (may_hold(name, follower->file[i]))
-			follower->file[i]->changed_at = MSEC_NEVER;
+	struct queue keys = follower_related_keys(name->listed.path);
+	for (struct followed *file = NULL; (file = name->listed.is_directory ? follower_next(follower, NULL, file)
+									     : follower_next_related(follower, &keys, file));)
+		if (may_hold(name, file))
+			file->changed_at = MSEC_NEVER;
+	queue_fini(&keys);
 }
 
 static void check_pattern(const struct directory_scan *scan, const char *pattern)
@@ -431,6 +441,7 @@ size_t follower_scan(struct follower *follower, msec now)
 		if (follower->file[i]->state == FOLLOWED_MISSING || follower->file[i]->state == FOLLOWED_GONE)
 			reopen(&scan, follower->file[i]);
 	follower_adopt_olddirs(&scan);
+	scan.newest_known = follower_newest_known(&scan);
 	for (struct scanned_name *name = scan.name; name < scan.name + scan.names; name++) {
 		if (!name->is_taken && name->listed.error == 0 && follower_find_name(&scan, &name->listed.facts) == name)
 			open_new(&scan, name);
@@ -448,6 +459,8 @@ size_t follower_scan(struct follower *follower, msec now)
 		for (size_t i = 0; i < follower->options.patterns; i++)
 			check_pattern(&scan, follower->options.pattern[i]);
 	}
+	scan.newest_known = follower_newest_known(&scan);
+	scan.reviewed = follower_list_reviewed(follower);
 	for (size_t i = 0; i < scan.names; i++)
 		if (i == 0 || strcmp(scan.name[i].listed.path, scan.name[i - 1].listed.path) != 0)
 			note_unread(&scan, &scan.name[i]);
@@ -459,5 +472,6 @@ size_t follower_scan(struct follower *follower, msec now)
 	size_t names = scan.names;
 	free_names(&scan);
 	memory_free(scan.name);
+	queue_fini(&scan.reviewed);
 	return names;
 }

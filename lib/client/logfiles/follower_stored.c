@@ -89,8 +89,13 @@ void follower_store_offset(struct follower *follower, const struct followed *fil
 
 void follower_store_pattern(struct follower *follower, const char *pattern)
 {
-	if (follower_add_unique(&follower->known, memory_copy_text(pattern)))
-		put_pattern(follower, pattern);
+	char **known = follower->known.item;
+
+	for (size_t i = 0; i < follower->known.count; i++)
+		if (strcmp(known[i], pattern) == 0)
+			return;
+	*(char **)queue_put(&follower->known, sizeof *known) = memory_copy_text(pattern);
+	put_pattern(follower, pattern);
 }
 
 static void put_snapshot(struct follower *follower)

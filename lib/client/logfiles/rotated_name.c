@@ -55,6 +55,13 @@ bool rotated_name_shares_olddir(const char *a, const char *b)
 		(year && strncmp(a, b, (size_t)(year - a) + strlen("/20")) == 0 && rotated_name_differs_in_digits(a, b));
 }
 
+struct bytes rotated_name_olddir_prefix(const char *path)
+{
+	const char *year = strstr(path, "/20");
+
+	return bytes_of(path, (size_t)((year ? year + 1 : rotated_name_base(path)) - path));
+}
+
 static bool adds_backup_word(const char *text, const char *original)
 {
 	static const char *const word[] = {"~", "backup", "bak", "copy", "Copy", "old", "orig", "save"};

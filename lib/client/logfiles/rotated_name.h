@@ -38,5 +38,6 @@ const char *rotated_name_base(const char *path);
 const char *rotated_name_extension(const char *path);
 bool rotated_name_shares_directory(const char *a, const char *b);
 bool rotated_name_shares_olddir(const char *a, const char *b); /* the same, or dated ones such as 2026-12 and 2027-01 */
+struct bytes rotated_name_olddir_prefix(const char *path); /* equal for paths that share an olddir */
 
 #endif

@@ -2,6 +2,7 @@
 #include "client/logfiles/slot_index.h"
 
 #include "core/base/checksum.h"
+#include "core/base/minmax.h"
 #include "core/base/search.h"
 
 uint64_t slot_index_key(struct bytes data)
@@ -14,6 +15,11 @@ uint64_t slot_index_key(struct bytes data)
 uint64_t slot_index_text_key(const char *text)
 {
 	return slot_index_key(bytes_of_text(text));
+}
+
+uint64_t slot_index_number_key(uint64_t number)
+{
+	return slot_index_key(bytes_of(&number, sizeof number));
 }
 
 void slot_index_reset(struct slot_index *index, size_t keys)
@@ -56,6 +62,16 @@ size_t slot_index_next(const struct slot_index *index, uint64_t key, size_t from
 	size_t at = count_before(bucket, from);
 
 	return at < bucket->count ? ((const size_t *)bucket->item)[at] : SIZE_MAX;
+}
+
+size_t slot_index_next_of(const struct slot_index *index, const struct queue *keys, size_t from)
+{
+	const uint64_t *key = keys->item;
+	size_t slot = SIZE_MAX;
+
+	for (size_t i = 0; i < keys->count; i++)
+		slot = u64_min(slot, slot_index_next(index, key[i], from));
+	return slot;
 }
 
 void slot_index_fini(struct slot_index *index)

@@ -18,10 +18,12 @@ struct slot_index {
 
 uint64_t slot_index_key(struct bytes data);
 uint64_t slot_index_text_key(const char *text);
+uint64_t slot_index_number_key(uint64_t number);
 
 void slot_index_reset(struct slot_index *index, size_t keys); /* empties it, and makes room for about that many */
 void slot_index_add(struct slot_index *index, uint64_t key, size_t slot); /* after a reset; repeating it has no effect */
 size_t slot_index_next(const struct slot_index *index, uint64_t key, size_t from); /* at or after `from`; SIZE_MAX: none */
+size_t slot_index_next_of(const struct slot_index *index, const struct queue *keys, size_t from); /* of any uint64_t there */
 void slot_index_fini(struct slot_index *index);
 
 #endif

@@ -11,17 +11,19 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "core/base/minmax.h"
+#include "client/logfiles/slot_index.h"
 #include "disk/inotify/gzip_reader.h"
 #include "io/os/file.h"
 
 #define RESERVE 48 /* descriptors for the journal and the consumers, in addition to a quarter of the limit */
 #define OPEN_MIN 4
+#define OPEN_SPARE 4 /* of the reserve, while deleted files hold all other descriptors */
 #define NANOSECONDS 1000000000u
 #define PACKING_PAUSE 5 /* seconds without a write, after which an archive with unknown writers counts as closed */
 
 struct cached_file {
-	char *path; /* NULL: the handle is free */
+	struct heap_node age; /* first, so that the node is the file */
+	char *path;
 	int fd; /* -1: evicted */
 	struct file_facts facts;
 	struct gzip_reader *gzip; /* NULL: the file is read as it is */
@@ -55,6 +57,15 @@ static void set_path(struct cached_file *file, const char *path)
 	file->path = memory_copy_text(path);
 }
 
+/* Call it after a change of the descriptor or the facts. A deleted file could not be opened again, so it stays. */
+static void rank(struct descriptor_cache *cache, struct cached_file *file)
+{
+	if (file->fd >= 0 && !file->facts.is_deleted)
+		heap_set(&cache->evictable, &file->age, file->facts.modified);
+	else
+		heap_remove(&cache->evictable, &file->age);
+}
+
 static void release(struct descriptor_cache *cache, struct cached_file *file)
 {
 	if (file->fd < 0)
@@ -62,21 +73,20 @@ static void release(struct descriptor_cache *cache, struct cached_file *file)
 	close(file->fd);
 	file->fd = -1;
 	cache->open--;
+	rank(cache, file);
 }
 
-/* A deleted file could not be opened again, so it stays. */
 static bool evict(struct descriptor_cache *cache)
 {
 	char link[sizeof "/proc/self/fd/-2147483648"], path[PATH_MAX] = "";
-	struct cached_file *oldest = NULL;
+	struct cached_file *oldest = (struct cached_file *)heap_first(&cache->evictable);
 
-	for (struct cached_file *file = cache->file; file < cache->file + cache->files; file++)
-		if (file->fd >= 0 && !file->facts.is_deleted && (!oldest || file->facts.modified < oldest->facts.modified))
-			oldest = file;
 	if (!oldest)
 		return false;
-	if (file_facts_at(oldest->fd, "", &oldest->facts) == 0 && oldest->facts.is_deleted)
+	if (file_facts_at(oldest->fd, "", &oldest->facts) == 0 && oldest->facts.is_deleted) {
+		rank(cache, oldest);
 		return true;
+	}
 	snprintf(link, sizeof link, "/proc/self/fd/%d", oldest->fd);
 	if (readlink(link, path, sizeof path - 1) > 0)
 		set_path(oldest, path);
@@ -86,9 +96,10 @@ static bool evict(struct descriptor_cache *cache)
 
 static int acquire(struct descriptor_cache *cache, const char *path, struct cached_file *out)
 {
-	while (cache->open >= cache->open_max)
-		if (!evict(cache))
-			return EMFILE;
+	while (cache->open >= cache->open_max && evict(cache))
+		continue;
+	if (cache->open >= cache->open_max + OPEN_SPARE)
+		return EMFILE;
 	out->fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	if (out->fd < 0)
 		return errno;
@@ -103,25 +114,24 @@ int descriptor_cache_open(struct descriptor_cache *cache, const char *path, int 
 {
 	struct cached_file file = {.fd = -1};
 	int error = acquire(cache, path, &file);
-	size_t at = cache->first_free;
 
 	if (error != 0)
 		return error;
-	while (at < cache->files && cache->file[at].path)
-		at++;
-	cache->first_free = at + 1;
-	if (at == cache->files)
-		cache->file = memory_grow(cache->file, &cache->capacity, ++cache->files, sizeof file);
+	if (!queue_take(&cache->free_handles, handle, sizeof *handle)) {
+		*handle = (int)cache->files;
+		cache->file = memory_grow(cache->file, &cache->capacity, ++cache->files, sizeof *cache->file);
+	}
 	set_path(&file, path);
-	cache->file[at] = file;
-	*handle = (int)at;
+	cache->file[*handle] = memory_new(sizeof file);
+	*cache->file[*handle] = file;
+	rank(cache, cache->file[*handle]);
 	*fd = file.fd;
 	return 0;
 }
 
 int descriptor_cache_get(struct descriptor_cache *cache, int handle, int *fd)
 {
-	struct cached_file *file = &cache->file[handle], found = {.fd = -1};
+	struct cached_file *file = cache->file[handle], found = {.fd = -1};
 
 	if (file->fd < 0) {
 		int error = acquire(cache, file->path, &found);
@@ -131,6 +141,7 @@ int descriptor_cache_get(struct descriptor_cache *cache, int handle, int *fd)
 			return error == 0 || error == ENOENT ? ESTALE : error;
 		}
 		file->fd = found.fd;
+		rank(cache, file);
 	}
 	*fd = file->fd;
 	return 0;
@@ -147,17 +158,18 @@ static enum file_writers writers_of(int fd)
 
 int descriptor_cache_describe(struct descriptor_cache *cache, int handle, struct file_facts *out)
 {
-	struct file_facts *facts = &cache->file[handle].facts;
+	struct file_facts *facts = &cache->file[handle]->facts;
 	int fd = -1, error = descriptor_cache_get(cache, handle, &fd);
 
 	if (error == 0)
 		error = file_facts_at(fd, "", facts);
 	if (error == 0 && facts->is_deleted)
 		facts->writers = writers_of(fd);
+	rank(cache, cache->file[handle]);
 	*out = *facts;
-	if (cache->file[handle].gzip) {
-		out->size = gzip_reader_size(cache->file[handle].gzip);
-		out->is_damaged = gzip_reader_is_damaged(cache->file[handle].gzip);
+	if (cache->file[handle]->gzip) {
+		out->size = gzip_reader_size(cache->file[handle]->gzip);
+		out->is_damaged = gzip_reader_is_damaged(cache->file[handle]->gzip);
 	}
 	return error;
 }
@@ -174,7 +186,7 @@ static bool is_being_written(const struct cached_file *file)
 
 int descriptor_cache_unpack(struct descriptor_cache *cache, int handle)
 {
-	struct cached_file *file = &cache->file[handle];
+	struct cached_file *file = cache->file[handle];
 	int fd = -1, error = descriptor_cache_get(cache, handle, &fd);
 
 	if (error == 0)
@@ -190,15 +202,15 @@ int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t o
 
 	if (error != 0)
 		return error;
-	if (cache->file[handle].gzip)
-		return gzip_reader_read(cache->file[handle].gzip, fd, offset, size, out);
+	if (cache->file[handle]->gzip)
+		return gzip_reader_read(cache->file[handle]->gzip, fd, offset, size, out);
 	buffer_clear(out);
 	return file_read_at(fd, offset, size, out);
 }
 
 void descriptor_cache_require_sync(struct descriptor_cache *cache, int handle, struct sync_set *set)
 {
-	const struct file_facts *facts = &cache->file[handle].facts;
+	const struct file_facts *facts = &cache->file[handle]->facts;
 	int fd = -1;
 
 	if (descriptor_cache_get(cache, handle, &fd) == 0)
@@ -207,26 +219,40 @@ void descriptor_cache_require_sync(struct descriptor_cache *cache, int handle, s
 
 void descriptor_cache_close(struct descriptor_cache *cache, int handle)
 {
-	release(cache, &cache->file[handle]);
-	gzip_reader_free(cache->file[handle].gzip);
-	memory_free(cache->file[handle].path);
-	cache->file[handle].path = NULL;
-	cache->first_free = u64_min(cache->first_free, (size_t)handle);
+	release(cache, cache->file[handle]);
+	gzip_reader_free(cache->file[handle]->gzip);
+	memory_free(cache->file[handle]->path);
+	memory_free(cache->file[handle]);
+	cache->file[handle] = NULL;
+	*(int *)queue_put(&cache->free_handles, sizeof handle) = handle;
+}
+
+static void index_inodes(const struct listed_file *listed, size_t count, struct slot_index *out)
+{
+	slot_index_reset(out, count);
+	for (size_t i = 0; i < count; i++)
+		slot_index_add(out, slot_index_number_key(listed[i].facts.inode), i);
 }
 
 void descriptor_cache_find_renamed(struct descriptor_cache *cache, const struct listed_file *listed, size_t count)
 {
+	struct slot_index inodes = {0};
+
 	for (size_t handle = 0; handle < cache->files; handle++) {
-		struct cached_file *file = &cache->file[handle];
+		struct cached_file *file = cache->file[handle];
 		struct file_facts found = {0};
 
-		if (!file->path || file->fd >= 0 ||
+		if (!file || file->fd >= 0 ||
 			(file_facts_at(AT_FDCWD, file->path, &found) == 0 && file_facts_match(&file->facts, &found)))
 			continue;
-		for (size_t i = 0; i < count; i++)
+		if (inodes.buckets == 0)
+			index_inodes(listed, count, &inodes);
+		uint64_t key = slot_index_number_key(file->facts.inode);
+		for (size_t i = 0; (i = slot_index_next(&inodes, key, i)) != SIZE_MAX; i++)
 			if (file_facts_match(&file->facts, &listed[i].facts))
 				set_path(file, listed[i].real_path ? listed[i].real_path : listed[i].path);
 	}
+	slot_index_fini(&inodes);
 }
 
 void descriptor_cache_init(struct descriptor_cache *cache)
@@ -242,6 +268,8 @@ void descriptor_cache_init(struct descriptor_cache *cache)
 
 void descriptor_cache_fini(struct descriptor_cache *cache)
 {
-	ASSERT(cache->open == 0);
+	ASSERT(cache->open == 0 && cache->free_handles.count - cache->free_handles.first == cache->files);
+	queue_fini(&cache->free_handles);
+	heap_fini(&cache->evictable);
 	memory_free(cache->file);
 }

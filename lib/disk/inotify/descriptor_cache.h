@@ -10,12 +10,14 @@
 #include <stdatomic.h>
 
 #include "client/logfiles/file_system.h"
+#include "core/base/heap.h"
 #include "io/os/sync_set.h"
 
 struct descriptor_cache {
-	struct cached_file *file; /* by handle */
+	struct cached_file **file; /* by handle; NULL: it is free */
 	size_t files, capacity;
-	size_t first_free; /* no lower handle is free */
+	struct queue free_handles; /* int */
+	struct heap evictable; /* the files with a descriptor and a name, by their time */
 	size_t open, open_max; /* descriptors */
 	atomic_bool is_cancelled; /* any thread may set it; unpacking then fails with ECANCELED */
 };

@@ -7,6 +7,7 @@
 #include <fnmatch.h>
 #include <linux/magic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -14,20 +15,16 @@
 #include <uv.h>
 
 #include "client/logfiles/rotated_name.h"
+#include "client/logfiles/text_set.h"
+#include "core/base/search.h"
 #include "disk/inotify/descriptor_cache.h"
+#include "disk/inotify/watch_set.h"
 
 #define FILE_EVENTS (IN_MODIFY | IN_ATTRIB | IN_MOVE_SELF)
 #define DIRECTORY_EVENTS (IN_CREATE | IN_DELETE | IN_MOVE | IN_ATTRIB | IN_MOVE_SELF | IN_ONLYDIR)
 #define EVENT_BYTES 16384 /* read in one turn */
 #define SEARCH_MAX 100000 /* directory entries that one search reads */
 #define LINKS_MAX 8 /* symbolic links in a chain */
-
-struct file_watch {
-	int id; /* of inotify; several entries may share it */
-	int handle; /* -1: a directory */
-	char *names; /* a pattern for the names that matter in a directory; NULL: all */
-	bool needs_polling;
-};
 
 struct excluded_file {
 	char *path;
@@ -39,7 +36,9 @@ struct watched_files {
 	int inotify; /* -1: not available */
 	struct follower *const *follower;
 	struct descriptor_cache descriptors;
-	struct queue open, directories; /* struct file_watch */
+	struct watch_set open; /* by handle */
+	struct watch_set directories;
+	struct text_set searched; /* the directories that list_around has read since the last listing */
 	struct queue excluded; /* struct excluded_file */
 	struct queue owners; /* uid_t of the matching files so far */
 	struct sync_set unsynced;
@@ -50,6 +49,12 @@ struct watched_files {
 struct pattern_step {
 	char *directory; /* ends with a slash */
 	const char *rest; /* of the pattern */
+};
+
+/* A matching name that leads into another directory. */
+struct followed_link {
+	const char *path; /* borrowed from the listing */
+	char *directory, *name; /* of the target; the directory ends with a slash */
 };
 
 /* ---- watches ---- */
@@ -70,36 +75,30 @@ static bool is_remote(const char *path)
 
 static void watch_directory(struct watched_files *files, const char *path, const char *names)
 {
-	struct file_watch watch = {.handle = -1, .names = names ? memory_copy_text(names) : NULL};
+	struct file_watch watch = {.names = names ? memory_copy_text(names) : NULL};
 
 	watch.id = inotify_add_watch(files->inotify, path, DIRECTORY_EVENTS);
 	watch.needs_polling = watch.id >= 0 ? is_remote(path)
 					    : errno != ENOENT && errno != ENOTDIR && (errno != EACCES || !names);
-	*(struct file_watch *)queue_put(&files->directories, sizeof watch) = watch;
+	watch_set_put(&files->directories, files->directories.slots, watch);
 }
 
-static void release_watch(const struct watched_files *files, struct file_watch watch, const struct queue *remaining)
+static void release_watch(const struct watched_files *files, int id, const struct watch_set *remaining)
 {
-	const struct file_watch *other = remaining->item;
-
-	memory_free(watch.names);
-	for (size_t i = 0; i < remaining->count; i++)
-		if (other[i].id == watch.id)
-			return;
-	(void)inotify_rm_watch(files->inotify, watch.id);
+	if (id >= 0 && watch_set_next(remaining, id, 0) == SIZE_MAX)
+		(void)inotify_rm_watch(files->inotify, id);
 }
 
 static void dispatch(const struct watched_files *files, const struct inotify_event *event)
 {
-	const struct file_watch *file = files->open.item, *directory = files->directories.item;
+	const struct file_watch *directory = files->directories.watch;
 	bool is_rename = event->len == 0 && !(event->mask & IN_MODIFY) && !(event->mask & IN_IGNORED);
 
-	for (size_t i = 0; (event->mask & IN_MODIFY) && i < files->open.count; i++)
-		if (file[i].id == event->wd)
-			follower_on_write(*files->follower, file[i].handle);
-	for (size_t i = 0; event->len > 0 && i < files->directories.count && !is_rename; i++)
-		is_rename = directory[i].id == event->wd &&
-			(!directory[i].names || fnmatch(directory[i].names, event->name, 0) == 0);
+	for (size_t i = 0; (event->mask & IN_MODIFY) && (i = watch_set_next(&files->open, event->wd, i)) != SIZE_MAX; i++)
+		follower_on_write(*files->follower, (int)i);
+	for (size_t i = 0; event->len > 0 && !is_rename && (i = watch_set_next(&files->directories, event->wd, i)) != SIZE_MAX;
+		i++)
+		is_rename = !directory[i].names || fnmatch(directory[i].names, event->name, 0) == 0;
 	if (is_rename)
 		follower_on_rename(*files->follower);
 }
@@ -120,21 +119,11 @@ static void on_events(uv_poll_t *poll, int status, int events)
 	}
 }
 
-static bool has_polled(const struct queue *watches)
-{
-	const struct file_watch *watch = watches->item;
-
-	for (size_t i = 0; i < watches->count; i++)
-		if (watch[i].needs_polling)
-			return true;
-	return false;
-}
-
 static bool needs_polling(void *self)
 {
 	const struct watched_files *files = self;
 
-	return has_polled(&files->open) || has_polled(&files->directories);
+	return watch_set_needs_polling(&files->open) || watch_set_needs_polling(&files->directories);
 }
 
 /* ---- files ---- */
@@ -154,23 +143,15 @@ static int open_file(void *self, const char *path, int *handle)
 		return error;
 	snprintf(link, sizeof link, "/proc/self/fd/%d", fd); /* `path` may already name another file */
 	int id = inotify_add_watch(files->inotify, link, FILE_EVENTS);
-	*(struct file_watch *)queue_put(&files->open, sizeof(struct file_watch)) = (struct file_watch){id, *handle, NULL,
-		id < 0 || is_remote(link)};
+	watch_set_put(&files->open, (size_t)*handle, (struct file_watch){id, .needs_polling = id < 0 || is_remote(link)});
 	return 0;
 }
 
 static void close_file(void *self, int handle)
 {
 	struct watched_files *files = self;
-	struct file_watch *watch = files->open.item;
-	size_t at = 0;
 
-	while (at < files->open.count && watch[at].handle != handle)
-		at++;
-	ASSERT(at < files->open.count);
-	struct file_watch closed = watch[at];
-	watch[at] = watch[--files->open.count];
-	release_watch(files, closed, &files->open);
+	release_watch(files, watch_set_remove(&files->open, (size_t)handle), &files->open);
 	descriptor_cache_close(&files->descriptors, handle);
 }
 
@@ -345,56 +326,108 @@ static size_t resolve_link(const char *path, char target[PATH_MAX])
 /* Whether the directory of the last watch is already listed. */
 static bool repeats_watch(const struct watched_files *files)
 {
-	const struct file_watch *watch = files->directories.item, *last = watch + files->directories.count - 1;
+	const struct watch_set *set = &files->directories;
+	size_t last = set->slots - 1, slot = watch_set_next(set, set->watch[last].id, 0);
 
-	while (watch < last && (watch->id != last->id || watch->names))
-		watch++;
-	return watch < last && last->id >= 0;
+	while (slot < last && set->watch[slot].names)
+		slot = watch_set_next(set, set->watch[last].id, slot + 1);
+	return slot < last;
 }
 
-/* If app.log is a link to pod/0.log, this lists pod, which may have earlier targets, and also pod/0.log.1 as app.log.1. */
-static void list_beside_target(struct watched_files *files, const char *link, struct queue *out)
+static int compare_texts(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* Returns the names in a directory, as char * in ascending order. The caller frees them. */
+static struct queue sorted_names(const char *path)
+{
+	DIR *directory = opendir(path);
+	struct queue names = {0};
+
+	for (const struct dirent *entry; directory && (entry = readdir(directory));)
+		*(char **)queue_put(&names, sizeof(char *)) = memory_copy_text(entry->d_name);
+	if (directory)
+		closedir(directory);
+	if (names.count > 0)
+		qsort(names.item, names.count, sizeof(char *), compare_texts);
+	return names;
+}
+
+/* If app.log is a link to pod/0.log, this lists pod, which may have earlier targets, and also pod/0.log.1 as app.log.1.
+ * All of the links lead into one directory. */
+static void list_beside_targets(struct watched_files *files, const struct followed_link *links, size_t count, struct queue *out)
+{
+	watch_directory(files, links->directory, NULL);
+	if (!repeats_watch(files))
+		(void)read_directory(files, (struct pattern_step){links->directory, ""}, NULL, out);
+	struct queue names = sorted_names(links->directory);
+	char **name = names.item;
+
+	for (const struct followed_link *link = links; link < links + count; link++) {
+		size_t at = 0, end = names.count, size = strlen(link->name);
+
+		SEARCH_FIRST(at, end, middle, strcmp(name[middle], link->name) < 0);
+		for (; at < names.count && strncmp(name[at], link->name, size) == 0; at++)
+			if (rotated_name_derives(name[at], link->name))
+				list_file(files,
+					(struct listed_file){.path = join(link->path, name[at] + size, ""),
+						.real_path = join(link->directory, name[at], "")},
+					out);
+	}
+	for (size_t i = 0; i < names.count; i++)
+		memory_free(name[i]);
+	queue_fini(&names);
+}
+
+static void note_link(const char *path, struct queue *links)
 {
 	char target[PATH_MAX];
-	size_t size = resolve_link(link, target);
+	size_t size = resolve_link(path, target);
 
 	if (size == 0)
 		return;
-	const char *name = target + size;
-	char *path = memory_copy_text(target);
-	path[size] = '\0';
-	watch_directory(files, path, NULL);
-	if (!repeats_watch(files))
-		(void)read_directory(files, (struct pattern_step){path, ""}, NULL, out);
-	DIR *directory = opendir(path);
-	for (const struct dirent *entry; directory && (entry = readdir(directory));)
-		if (strncmp(entry->d_name, name, strlen(name)) == 0 && rotated_name_derives(entry->d_name, name))
-			list_file(files,
-				(struct listed_file){.path = join(link, entry->d_name + strlen(name), ""),
-					.real_path = join(path, entry->d_name, "")},
-				out);
-	if (directory)
-		closedir(directory);
-	memory_free(path);
+	struct followed_link *link = queue_put(links, sizeof *link);
+	*link = (struct followed_link){path, .name = memory_copy_text(target + size)};
+	target[size] = '\0';
+	link->directory = memory_copy_text(target);
 }
 
-/* Whether an earlier pattern differs from the n-th only in its file name, and so reaches the same directories. */
-static bool repeats_directories(const char *const *pattern, size_t n)
+static int compare_links(const void *a, const void *b)
 {
-	size_t size = (size_t)(strrchr(pattern[n], '/') - pattern[n]) + 1;
-
-	for (size_t i = 0; i < n; i++)
-		if (strncmp(pattern[i], pattern[n], size) == 0 && !strchr(pattern[i] + size, '/'))
-			return true;
-	return false;
+	return strcmp(((const struct followed_link *)a)->directory, ((const struct followed_link *)b)->directory);
 }
 
-static void walk(struct watched_files *files, const char *pattern, struct queue *out)
+/* Reads each directory of the targets once, and frees `links`. */
+static void follow_links(struct watched_files *files, struct queue *links, struct queue *out)
 {
+	struct followed_link *link = links->item;
+
+	if (links->count > 0)
+		qsort(link, links->count, sizeof *link, compare_links);
+	for (size_t first = 0, end = 0; first < links->count; first = end) {
+		while (end < links->count && compare_links(&link[first], &link[end]) == 0)
+			end++;
+		list_beside_targets(files, &link[first], end - first, out);
+	}
+	for (size_t i = 0; i < links->count; i++) {
+		memory_free(link[i].directory);
+		memory_free(link[i].name);
+	}
+	queue_fini(links);
+}
+
+/* `walked` has the earlier patterns without their file names, because only the rest selects the directories. */
+static void walk(struct watched_files *files, const char *pattern, struct text_set *walked, struct queue *out)
+{
+	char *directories = memory_copy_text(pattern);
 	struct queue steps = {0};
 	struct pattern_step step;
 
 	ASSERT(pattern[0] == '/');
+	directories[rotated_name_base(pattern) - pattern] = '\0';
+	if (!text_set_add(walked, directories))
+		return;
 	add_step(&steps, "", "", pattern + 1);
 	while (queue_take(&steps, &step, sizeof step)) {
 		visit(files, step, &steps, out);
@@ -408,33 +441,41 @@ static void list(void *self, const char *const *pattern, size_t count, struct qu
 {
 	struct watched_files *files = self;
 	struct excluded_file *excluded = files->excluded.item;
-	struct queue before = files->directories;
-	struct file_watch watch;
+	struct watch_set before = files->directories;
+	struct text_set walked = {0};
+	struct queue links = {0};
+	size_t named = 0; /* no later pattern has a file name */
 
 	for (size_t i = 0; i < files->excluded.count; i++) {
 		excluded[i].facts.inode = 0;
 		(void)file_facts_at(AT_FDCWD, excluded[i].path, &excluded[i].facts);
 	}
-	files->directories = (struct queue){0};
-	for (size_t i = 0; i < count; i++)
-		if (*rotated_name_base(pattern[i]) != '\0' && !repeats_directories(pattern, i))
-			walk(files, pattern[i], out);
-	for (size_t i = 0, direct = out->count; i < direct; i++) {
+	files->directories = (struct watch_set){0};
+	text_set_fini(&files->searched);
+	for (size_t i = 0; i < count; i++) {
+		if (*rotated_name_base(pattern[i]) == '\0')
+			continue;
+		walk(files, pattern[i], &walked, out);
+		named = i + 1;
+	}
+	for (size_t i = 0; i < out->count; i++) {
 		const struct listed_file *file = (const struct listed_file *)out->item + i;
 
-		if (!follower_matches(pattern, count, file->path))
+		if (!follower_matches(pattern, named, file->path))
 			continue;
 		if (!is_log_owner(files, file->facts.owner))
 			*(uid_t *)queue_put(&files->owners, sizeof(uid_t)) = file->facts.owner;
-		list_beside_target(files, file->path, out);
+		note_link(file->path, &links);
 	}
+	follow_links(files, &links, out);
 	for (size_t i = 0; i < count; i++)
-		if (*rotated_name_base(pattern[i]) == '\0' && !repeats_directories(pattern, i))
-			walk(files, pattern[i], out);
+		if (*rotated_name_base(pattern[i]) == '\0')
+			walk(files, pattern[i], &walked, out);
 	descriptor_cache_find_renamed(&files->descriptors, out->item, out->count);
-	while (queue_take(&before, &watch, sizeof watch))
-		release_watch(files, watch, &files->directories);
-	queue_fini(&before);
+	for (size_t i = 0; i < before.slots; i++)
+		release_watch(files, before.watch[i].id, &files->directories);
+	watch_set_fini(&before);
+	text_set_fini(&walked);
 }
 
 /* ---- searches ---- */
@@ -449,13 +490,28 @@ static bool is_stray(DIR *directory, const char *name)
 	return has_no_log;
 }
 
-static bool is_sought(const struct queue *sought, const struct dirent *entry)
+static struct slot_index index_sought(const struct queue *sought)
 {
 	const struct sought_file *file = sought->item;
+	struct slot_index index = {0};
 
-	for (size_t i = 0; i < sought->count; i++)
-		if (file[i].inode == entry->d_ino || strcmp(file[i].name, entry->d_name) == 0)
-			return true;
+	slot_index_reset(&index, 2 * sought->count);
+	for (size_t i = 0; i < sought->count; i++) {
+		slot_index_add(&index, slot_index_number_key(file[i].inode), i);
+		slot_index_add(&index, slot_index_text_key(file[i].name), i);
+	}
+	return index;
+}
+
+static bool is_sought(const struct queue *sought, const struct slot_index *index, const struct dirent *entry)
+{
+	const uint64_t key[] = {slot_index_number_key(entry->d_ino), slot_index_text_key(entry->d_name)};
+	const struct sought_file *file = sought->item;
+
+	for (size_t k = 0; k < sizeof key / sizeof key[0]; k++)
+		for (size_t i = 0; (i = slot_index_next(index, key[k], i)) != SIZE_MAX; i++)
+			if (file[i].inode == entry->d_ino || strcmp(file[i].name, entry->d_name) == 0)
+				return true;
 	return false;
 }
 
@@ -471,6 +527,7 @@ static bool enters(enum search_scope scope, bool is_top, const struct dirent *en
 static void search(void *self, const char *path, enum search_scope scope, const struct queue *sought, struct queue *out)
 {
 	struct pattern_step step = {memory_copy_text(path), ""};
+	struct slot_index index = sought ? index_sought(sought) : (struct slot_index){0};
 	struct file_facts top = {0}, facts;
 	struct queue steps = {0};
 	size_t entries = 0;
@@ -487,7 +544,7 @@ static void search(void *self, const char *path, enum search_scope scope, const 
 				facts.device == top.device)
 				add_step(&steps, step.directory, name, "");
 			else if (lists && (scope != SEARCH_TREE || entry->d_type == DT_REG) &&
-				((sought && is_sought(sought, entry)) || is_stray(directory, name)) &&
+				((sought && is_sought(sought, &index, entry)) || is_stray(directory, name)) &&
 				is_trusted(self, directory, name))
 				list_file(self, (struct listed_file){.path = join(step.directory, name, "")}, out);
 		}
@@ -496,6 +553,7 @@ static void search(void *self, const char *path, enum search_scope scope, const 
 		memory_free(step.directory);
 	} while (queue_take(&steps, &step, sizeof step));
 	queue_fini(&steps);
+	slot_index_fini(&index);
 }
 
 static void list_around(void *self, int handle, struct queue *out)
@@ -510,7 +568,8 @@ static void list_around(void *self, int handle, struct queue *out)
 	if (readlink(link, path, sizeof path - 1) <= 0)
 		return;
 	path[rotated_name_base(path) - path] = '\0';
-	search(files, path, SEARCH_DIRECTORY, NULL, out);
+	if (text_set_add(&files->searched, memory_copy_text(path)))
+		search(files, path, SEARCH_DIRECTORY, NULL, out);
 }
 
 /* ---- the interface ---- */
@@ -578,19 +637,16 @@ static void on_closed(uv_handle_t *handle)
 void watched_files_close(struct watched_files *files)
 {
 	struct excluded_file excluded;
-	struct file_watch watch;
 
 	if (!files)
 		return;
-	ASSERT(queue_is_empty(&files->open));
 	while (queue_take(&files->excluded, &excluded, sizeof excluded))
 		memory_free(excluded.path);
-	while (queue_take(&files->directories, &watch, sizeof watch))
-		memory_free(watch.names);
 	queue_fini(&files->excluded);
 	queue_fini(&files->owners);
-	queue_fini(&files->directories);
-	queue_fini(&files->open);
+	watch_set_fini(&files->directories);
+	watch_set_fini(&files->open);
+	text_set_fini(&files->searched);
 	sync_set_fini(&files->unsynced);
 	descriptor_cache_fini(&files->descriptors);
 	if (files->inotify >= 0)

@@ -146,6 +146,59 @@ static void the_backlog_grows_and_ages_while_nothing_is_read(void **state)
 	assert_true(backlog.lines == 0 && backlog.written_by == UINT64_MAX);
 }
 
+static const char *numbered_log(int number)
+{
+	static char path[SIM_PATH_SIZE];
+
+	snprintf(path, sizeof path, "/log/%03dx.log", number);
+	return path;
+}
+
+static void the_backlog_examines_a_limited_number_of_files_in_turn(void **state)
+{
+	const int logs = FOLLOWER_LAG_FILES + 20;
+
+	(void)state;
+	scene.pattern = "/log/*.log";
+	for (int i = 0; i < logs; i++)
+		put(numbered_log(i), "1\n2\n");
+	scene.is_spool_full = true;
+	EXPECT("");
+	put(numbered_log(logs - 1), "3\n");
+	scene.files.calls = 0;
+	struct follower_backlog backlog = follower_backlog(scene.follower);
+	assert_true(backlog.lines == 2 * (uint64_t)logs && backlog.bytes == 4 * (uint64_t)logs);
+	assert_int_equal(backlog.written_by, sim_files_find(&scene.files, numbered_log(0))->modified);
+	assert_in_range(scene.files.calls, FOLLOWER_LAG_FILES, 3 * FOLLOWER_LAG_FILES);
+	assert_int_equal(follower_backlog(scene.follower).lines, 2 * logs + 1);
+}
+
+static void the_pause_after_a_slow_scan_starts_at_its_end(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	follower_on_rename(scene.follower);
+	follower_turn(scene.follower, scene.now);
+	scene.now += 6 * FOLLOWER_SCAN_EVERY;
+	assert_true(follower_deadline(scene.follower) < scene.now);
+	follower_end_turn(scene.follower, scene.now);
+	assert_in_range(follower_deadline(scene.follower), scene.now + 1, scene.now + 100);
+}
+
+/* The two files are in different words of the set of ready files. */
+static void busy_logs_take_turns_among_idle_ones(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	for (int i = 0; i < 120; i++)
+		put(numbered_log(i), "");
+	EXPECT("");
+	put(numbered_log(3), "a\na\na\n");
+	put(numbered_log(110), "b\nb\n");
+	EXPECT("a|b|a|b|a|");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -158,6 +211,9 @@ int main(void)
 		TEST(reserved_space_that_is_filled_without_an_event_is_read),
 		TEST(utf16_is_named_with_and_without_a_byte_order_mark),
 		TEST(the_backlog_grows_and_ages_while_nothing_is_read),
+		TEST(the_backlog_examines_a_limited_number_of_files_in_turn),
+		TEST(the_pause_after_a_slow_scan_starts_at_its_end),
+		TEST(busy_logs_take_turns_among_idle_ones),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

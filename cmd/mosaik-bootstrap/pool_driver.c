@@ -58,13 +58,17 @@ static void *open_replica(void *self, const struct pool_placement *placement)
 	return store;
 }
 
-static struct pool_log inspect_log(const struct group *group)
+/* Each turn inspects every replica, and only a leader needs the retention, for which the state must describe itself. */
+static struct pool_log inspect_log(const struct group *group, bool leads)
 {
-	const struct store_info info = group_settings_info(group);
-	struct pool_log log = {.settings = store_settings_select(&info.settings,
-				       group_settings_logged(group)->values.named | SETTING_BIT(SETTING_KEEP)),
-		.is_editable = info.is_editable};
+	struct pool_log log = {.settings = group_settings_logged(group)->values, .is_editable = true};
 
+	if (leads || group_role_generation(group) == 0) { /* a store that is not placed yet hides its placement */
+		const struct store_info info = group_settings_info(group);
+
+		log.settings = store_settings_select(&info.settings, log.settings.named | SETTING_BIT(SETTING_KEEP));
+		log.is_editable = info.is_editable;
+	}
 	log.index = group_settings_index(group, &log.changed_index);
 	return log;
 }
@@ -109,7 +113,7 @@ static struct replica_status inspect_replica(void *self, void *replica)
 	if (status.rival == RIVAL_NONE && copy.histories > 1)
 		status.rival = RIVAL_CONFLICTS;
 	status.is_final = role.is_final;
-	status.log = inspect_log(group);
+	status.log = inspect_log(group, status.leads);
 	status.has_no_vote = !role.is_voter;
 	if (role.is_online)
 		status.progress = readiness == READINESS_READY || readiness == READINESS_AWAITS_VOTE ? REPLICA_IS_COMPLETE

@@ -137,14 +137,22 @@ static void get_value(struct cbor *in, enum setting setting, struct store_settin
 
 /* ---- sets of settings ---- */
 
+/* No kind is part of another's name, so only the first match can be a whole word. */
+static bool lists_kind(const char *kinds, const char *kind, size_t size)
+{
+	const char *at = strstr(kinds, kind);
+
+	return at && (at == kinds || at[-1] == ' ') && strcspn(at, " ") == size;
+}
+
 uint32_t store_settings_of_kind(const char *kind)
 {
+	const size_t size = strlen(kind);
 	uint32_t set = 0;
 
 	SETTING_EACH (setting)
-		for (struct bytes rest = bytes_of_text(setting_rows[setting].kinds); rest.size > 0;)
-			if (text_is(text_take(&rest, " "), kind))
-				set |= SETTING_BIT(setting);
+		if (lists_kind(setting_rows[setting].kinds, kind, size))
+			set |= SETTING_BIT(setting);
 	return set;
 }
 

@@ -30,7 +30,7 @@ struct known_stores_write {
 	struct known_stores_file *file;
 	char *directory;
 	char node[ID_SHORT_SIZE]; /* names the temporary file, because nodes may share the directory */
-	struct buffer content[FILES];
+	struct buffer content[FILES]; /* empty: that file stays */
 	uint64_t changes;
 	int error;
 };
@@ -42,12 +42,13 @@ static void run_write(void *self)
 
 	snprintf(temporary, sizeof temporary, NAME ".%s", write->node);
 	for (size_t i = FILES; write->error == 0 && i-- > STORES_FILE;)
-		write->error = file_replace(write->directory,
-			&(struct file_replacement){.name = names[i],
-				.temporary = temporary,
-				.mode = 0600,
-				.is_synced = true,
-				.content = buffer_bytes(&write->content[i])});
+		if (write->content[i].size > 0)
+			write->error = file_replace(write->directory,
+				&(struct file_replacement){.name = names[i],
+					.temporary = temporary,
+					.mode = 0600,
+					.is_synced = true,
+					.content = buffer_bytes(&write->content[i])});
 	if (write->error == 0 && directory_join(write->directory, names[SHORT_FILE], path) == 0 && unlink(path) != 0)
 		write->error = errno == ENOENT ? 0 : errno;
 }
@@ -166,7 +167,8 @@ void known_stores_file_turn(struct known_stores_file *file, msec now)
 	*write = (struct known_stores_write){.file = file, .directory = memory_copy_text(file->directory), .changes = changes};
 	id_format_short(&node_catalog(node)->self, write->node);
 	known_stores_encode(known, &file->session->common->network, KNOWN_STORES_FORMATS, &write->content[STORES_FILE]);
-	holders_encode(node_holders(node), now, runtime_wall(file->session->runtime), &write->content[HOLDERS_FILE]);
+	if (file->written == 0 || node_holders(node)->table.count > 0) /* the table never becomes empty again */
+		holders_encode(node_holders(node), now, runtime_wall(file->session->runtime), &write->content[HOLDERS_FILE]);
 	file->retry_at = now + RETRY_AFTER;
 	file->job = async_job_start(runtime_loop(file->session->runtime), &ops, write);
 	if (!file->job)

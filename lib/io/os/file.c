@@ -22,7 +22,9 @@ static int read_from(int fd, off_t offset, size_t most, struct buffer *out)
 	const size_t first = out->size;
 
 	while (most > 0) {
-		size_t start = out->size, room = u64_min(most, READ_SIZE);
+		/* The read that finds the end of a small file must not grow the buffer, which would copy all of it. */
+		size_t start = out->size, spare = start > first ? out->capacity - start : 0;
+		size_t room = u64_min(most, spare > 0 ? u64_min(spare, READ_SIZE) : READ_SIZE);
 		uint8_t *into = buffer_extend(out, room);
 		ssize_t got = offset < 0 ? read(fd, into, room) : pread(fd, into, room, offset + (off_t)(start - first));
 

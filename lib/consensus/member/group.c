@@ -124,6 +124,7 @@ enum error group_new(const struct group_options *options, const struct image *im
 	}
 	ASSERT(group->self.incarnation != 0);
 	group_raft_start(group, remembers && !id_is_zero(&image->hard.lineage) ? image : NULL);
+	group->loaded_last = raft_last(group->raft);
 	group_gate_set_network_level(group, level_previous());
 	group_require_content(group);
 	for (size_t i = 0; remembers && i < image->count; i++) {

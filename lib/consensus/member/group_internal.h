@@ -393,6 +393,7 @@ struct group {
 	uint64_t apply_room;             /* bytes that may be applied before the next tick */
 	uint64_t compacted_size;         /* log_size and index at the last compaction */
 	uint64_t compacted_index;
+	uint64_t loaded_last;            /* index of the last entry that was on disk at the start */
 	uint64_t stored_size;            /* log_size at the last compaction that has finished */
 	uint64_t kept_items;             /* of the state, and chunks, in the latest snapshot on our disk */
 	uint32_t kept_chunks;

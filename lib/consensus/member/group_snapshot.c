@@ -371,8 +371,11 @@ static bool is_compaction_due(const struct group *group)
 	return (has_shrunk(group) || has_log_grown(group)) && !lacks_space(group);
 }
 
+/* A large state has a long log. After replaying it at a start, a member keeps only as much as after a snapshot. */
 static uint64_t log_memory_max(const struct group *group)
 {
+	if (raft_first(group->raft) <= group->loaded_last && group_memory_state_size(group) >= GROUP_COMPACT_SIZE)
+		return trailing_max(group);
 	return group->options.compact_entries > 0 ? compact_entries(group) * RAFT_ENTRY_COST : LOG_MEMORY_MAX;
 }
 

@@ -4,6 +4,7 @@
 #include "groups_cluster.h"
 
 #include "consensus/member/group_internal.h"
+#include "consensus/raft/raft_tuning.h"
 
 #define HELD_MAX 20 /* entries */
 #define WRITES 100
@@ -102,10 +103,66 @@ static void entries_stay_while_the_leader_or_a_follower_has_not_stored_them(void
 	}
 }
 
+static uint64_t state_size;
+
+static uint64_t reported_size(const void *self)
+{
+	(void)self;
+	return state_size;
+}
+
+static struct state sized_state(void)
+{
+	static struct state_ops ops;
+	struct state state = log_state_new();
+
+	ops = *state.ops;
+	ops.size = reported_size;
+	state.ops = &ops;
+	return state;
+}
+
+static uint64_t write_large(struct cluster *c)
+{
+	static char text[GROUP_TRAILING_SIZE / 64];
+
+	memset(text, 'x', sizeof text - 1);
+	for (int i = 0; i < WRITES; i++) {
+		uint64_t ticket = cluster_propose(c, 0, text);
+
+		CLUSTER_UNTIL(c, cluster_is_ok(c, 0, ticket), 1000);
+	}
+	return cluster_status(c, 0).position;
+}
+
+static void only_a_large_state_releases_the_log_that_it_has_replayed(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	cluster_init_empty(&c, 1);
+	c.new_state = sized_state;
+	c.node[0].durable = true;
+	cluster_start(&c, 0);
+	CLUSTER_UNTIL(&c, cluster_has_voters(&c, 1), 20000);
+	uint64_t position = write_large(&c);
+
+	for (state_size = GROUP_COMPACT_SIZE - 1; state_size <= GROUP_COMPACT_SIZE; state_size++) {
+		cluster_stop(&c, 0);
+		cluster_start(&c, 0);
+		CLUSTER_UNTIL(&c, cluster_status(&c, 0).position == position, 20000);
+		assert_int_equal(raft_log_size(c.node[0].group->raft) <= GROUP_TRAILING_SIZE, state_size == GROUP_COMPACT_SIZE);
+	}
+	write_large(&c);
+	assert_true(raft_log_size(c.node[0].group->raft) > GROUP_TRAILING_SIZE);
+	cluster_fini(&c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(evicted_entries_survive_a_late_snapshot_and_a_restart),
+		cmocka_unit_test(only_a_large_state_releases_the_log_that_it_has_replayed),
 		cmocka_unit_test(an_absent_follower_holds_no_entries_and_catches_up),
 		cmocka_unit_test(entries_stay_while_the_leader_or_a_follower_has_not_stored_them),
 	};

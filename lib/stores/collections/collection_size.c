@@ -151,8 +151,8 @@ static uint64_t freed_by(const struct estimate *estimate, struct bytes steps)
 		if (!old)
 			continue;
 		bytes_put_be64(freed,
-			step.kind == MAP_STEP_DELETE ? ENTRY_OVERHEAD + step.key.size + old->value_size
-						     : old->value_size - u64_min(old->value_size, step.value.size));
+			step.kind == MAP_STEP_DELETE ? ENTRY_OVERHEAD + tree_entry_size(old)
+						     : u64_less(tree_entry_value(old).size, step.value.size));
 		struct tree_entry *earlier = tree_put(&by_key, step.key, bytes_of(freed, sizeof freed));
 
 		sum += bytes_get_be64(freed);

@@ -331,7 +331,7 @@ static void query_done(const struct collection *self, struct cbor *in, struct bu
 	const struct tree_entry *entry;
 
 	for (size_t size = 0; (entry = tree_next(&cursor)) != NULL; list_job(entry, &page.entries)) {
-		size += entry->key_size + entry->value_size + JOB_RECORD_OVERHEAD;
+		size += tree_entry_size(entry) + JOB_RECORD_OVERHEAD;
 		if (page.entries.size > 0 && size > page.size_max)
 			break;
 	}

@@ -10,7 +10,7 @@
  * descends further finds everything below a shared node shared as well. A snapshot is therefore no more than a second
  * reference to the root. A node with one reference, reached through nodes with one reference, is changed in place.
  *
- * A search in a large tree spends its time waiting for memory, so nodes hold a part of their keys: the 8 bytes that
+ * A search in a large tree spends its time waiting for memory, so nodes hold a part of their keys: the 4 bytes that
  * follow the prefix common to all keys of the node. Most comparisons end there and touch no entry. The length of the
  * common prefix is determined when a node is split or two are joined, and shrinks when a key with another beginning is
  * inserted.
@@ -50,10 +50,14 @@ static struct tree_entry *marked(struct tree_entry *entry, unsigned mark)
 	return entry;
 }
 
-static void entry_keep(struct tree_entry *entry)
+/* Returns another reference to the entry, or a copy if its counter is full. */
+static struct tree_entry *entry_keep(struct tree_entry *entry)
 {
-	ASSERT(entry->references > 0 && entry->references < UINT32_MAX);
+	ASSERT(entry->references > 0);
+	if (entry->references == TREE_REFERENCES_MAX)
+		return tree_pool_copy(NULL, entry);
 	entry->references++;
+	return entry;
 }
 
 /* --- nodes --- */
@@ -132,7 +136,7 @@ static void move_slots(struct tree_node *to, size_t to_at, struct tree_node *fro
 {
 	ASSERT(to->height == from->height);
 	ASSERT(to_at + n <= TREE_FANOUT && from_at + n <= TREE_FANOUT);
-	memmove(&to->key_head[to_at], &from->key_head[from_at], n * sizeof(uint64_t));
+	memmove(&to->key_head[to_at], &from->key_head[from_at], n * sizeof(uint32_t));
 	if (to->height == 0) {
 		memmove(&tree_leaf_of(to)->entry[to_at], &tree_leaf_of(from)->entry[from_at], n * sizeof(void *));
 		tree_digest_move(tree_leaf_of(to), to_at, tree_leaf_of(from), from_at, n);
@@ -259,7 +263,7 @@ static struct tree_node *own(struct tree_node **place)
 		if (node->height > 0)
 			tree_branch_of(node)->child[i]->references++;
 		else
-			entry_keep(tree_leaf_of(node)->entry[i]);
+			tree_leaf_of(node)->entry[i] = entry_keep(tree_leaf_of(node)->entry[i]);
 	}
 	shared->references--;
 	*place = node;
@@ -484,7 +488,7 @@ static struct tree_entry *take(struct tree_node **place, uint64_t rank)
 static void note_replaced(struct tree_pool *pool, const struct tree_entry *entry)
 {
 	if (pool != NULL && pool->trees > 1 && entry->references > 1)
-		pool->replaced_weight += (uint64_t)TREE_ENTRY_WEIGHT + entry->key_size + entry->value_size;
+		pool->replaced_weight += (uint64_t)TREE_ENTRY_WEIGHT + tree_entry_size(entry);
 }
 
 /* Returns the old entry. */
@@ -530,7 +534,7 @@ static int compare(const struct tree_entry *entry, struct bytes key, bool past)
 static void narrow(const struct tree_node *node, struct bytes key, size_t *low, size_t *high)
 {
 	const struct tree_entry *sample;
-	uint64_t head = tree_key_head(key, node->skip);
+	uint32_t head = tree_key_head(key, node->skip);
 	size_t from = 0, to;
 
 	*low = 0;
@@ -543,7 +547,7 @@ static void narrow(const struct tree_node *node, struct bytes key, size_t *low, 
 		to++;
 	/* Every entry has the node's prefix. Prefer the entry that the caller compares next, which saves a cache miss. */
 	sample = slot_entry(node, from < to ? from : 0);
-	if (key.size < node->skip || (node->skip > 0 && memcmp(sample->data, key.data, node->skip) != 0))
+	if (key.size < node->skip || (node->skip > 0 && memcmp(tree_entry_key(sample).data, key.data, node->skip) != 0))
 		return;
 	*low = from;
 	*high = to;
@@ -811,12 +815,10 @@ void tree_swap_at(struct tree *tree, uint64_t a, uint64_t b)
 {
 	uint64_t first;
 	const struct tree_node *leaf = leaf_at(tree, a, &first);
-	struct tree_entry *one = ((const struct tree_leaf *)leaf)->entry[a - first], *other;
+	struct tree_entry *one = entry_keep(((const struct tree_leaf *)leaf)->entry[a - first]), *other;
 
-	entry_keep(one);
 	leaf = leaf_at(tree, b, &first);
-	other = ((const struct tree_leaf *)leaf)->entry[b - first];
-	entry_keep(other);
+	other = entry_keep(((const struct tree_leaf *)leaf)->entry[b - first]);
 	tree_entry_drop(replace(tree, a, other));
 	tree_entry_drop(replace(tree, b, one));
 }

@@ -7,13 +7,15 @@
  *
  * A snapshot shares everything with its tree until one of the two changes; then only the path to the change is copied.
  * Every call costs O(log n) unless stated otherwise. Recursion is as deep as the tree, at most TREE_DEPTH_MAX. An entry
- * costs about 40 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
- * values are shorter than 256 MiB.
+ * costs about 26 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
+ * values are shorter than 2 GiB.
  */
 #ifndef BASE_TREE_H
 #define BASE_TREE_H
 
 #include "core/base/id.h"
+
+#include <string.h>
 
 #define TREE_ENTRY_WEIGHT 64 /* bytes that an entry weighs beside its key and value, for hashing and as memory */
 #define TREE_DEPTH_MAX 20
@@ -32,31 +34,52 @@ struct tree {
 	uint64_t replaced_before;                /* of a snapshot: the pool's replaced_weight when it was taken */
 };
 
-/* Reference-counted and immutable; shared by a tree and its snapshots. */
+#define TREE_LONG 0x3FF /* as short_key_size: `data` begins with the two sizes, 4 bytes each */
+#define TREE_LONG_SIZES 8 /* bytes */
+
+/* Reference-counted and immutable; shared by a tree and its snapshots. The header has 6 bytes. */
 struct tree_entry {
-	uint32_t references;
-	uint32_t key_size;
-	uint32_t value_size : 28;
-	uint32_t mark : 3;                       /* see tree_put_marked */
+	uint32_t short_key_size : 10;
+	uint32_t short_value_size : 10;
 	uint32_t has_tag : 1;
-	uint16_t slab_offset;                    /* bytes from the start of its slab (tree_pool.h); 0: it is from malloc */
+	uint32_t references : 11;
+	uint16_t slab_place : 13;                /* see tree_pool.c; 0: it is from malloc */
+	uint16_t mark : 3;                       /* see tree_put_marked */
 	uint8_t data[];                          /* key, value, and the tag if it has one */
 };
 
+static inline size_t tree_entry_long_size(const struct tree_entry *entry, size_t which)
+{
+	uint32_t size;
+
+	memcpy(&size, entry->data + which * sizeof size, sizeof size);
+	return size;
+}
+
 static inline struct bytes tree_entry_key(const struct tree_entry *entry)
 {
-	return (struct bytes){entry->data, entry->key_size};
+	if (entry->short_key_size == TREE_LONG)
+		return (struct bytes){entry->data + TREE_LONG_SIZES, tree_entry_long_size(entry, 0)};
+	return (struct bytes){entry->data, entry->short_key_size};
 }
 
 static inline struct bytes tree_entry_value(const struct tree_entry *entry)
 {
-	return (struct bytes){entry->data + entry->key_size, entry->value_size};
+	struct bytes key = tree_entry_key(entry);
+
+	return (struct bytes){key.data + key.size,
+		entry->short_key_size == TREE_LONG ? tree_entry_long_size(entry, 1) : entry->short_value_size};
+}
+
+static inline size_t tree_entry_size(const struct tree_entry *entry)   /* of its key and value */
+{
+	return tree_entry_key(entry).size + tree_entry_value(entry).size;
 }
 
 /* A tag is a number that the owner attaches to an entry. It counts in the digest. 0 means none, and takes no memory. */
 static inline uint64_t tree_entry_tag(const struct tree_entry *entry)
 {
-	return entry->has_tag ? bytes_get_be64(entry->data + entry->key_size + entry->value_size) : 0;
+	return entry->has_tag ? bytes_get_be64(tree_entry_key(entry).data + tree_entry_size(entry)) : 0;
 }
 
 void tree_entry_drop(struct tree_entry *entry);                    /* NULL is fine */

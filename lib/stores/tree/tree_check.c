@@ -66,8 +66,9 @@ static void check_shared(const struct tree_node *node)
 		const struct tree_entry *first = node->height > 0 ? branch->least[0] : leaf->entry[0];
 		const struct tree_entry *entry = node->height > 0 ? branch->least[i] : leaf->entry[i];
 
-		ASSERT(entry->key_size >= node->skip);
-		ASSERT(bytes_equal(bytes_of(first->data, node->skip), bytes_of(entry->data, node->skip)));
+		ASSERT(tree_entry_key(entry).size >= node->skip);
+		ASSERT(bytes_equal(bytes_of(tree_entry_key(first).data, node->skip),
+			bytes_of(tree_entry_key(entry).data, node->skip)));
 		if (node->height > 0)
 			check_shared(branch->child[i]);
 	}

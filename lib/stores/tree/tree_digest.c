@@ -94,7 +94,7 @@ static void add_child(struct tree_node *restrict node, const struct tree_node *r
 
 static uint64_t weight_of(const struct tree_entry *entry)
 {
-	return entry != NULL ? (uint64_t)TREE_ENTRY_WEIGHT + entry->key_size + entry->value_size : 0;
+	return entry != NULL ? (uint64_t)TREE_ENTRY_WEIGHT + tree_entry_size(entry) : 0;
 }
 
 static void add_cache(struct tree_leaf *leaf)
@@ -133,7 +133,7 @@ void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_en
 	uint32_t change[TREE_DIGEST_LANES];
 
 	ASSERT(node->references == 1 && at < node->used);
-	if (!node->summed || leaf->hash != NULL || leaf->replaced == REPLACED_MAX || entry->value_size > LARGE_ENTRY) {
+	if (!node->summed || leaf->hash != NULL || leaf->replaced == REPLACED_MAX || tree_entry_value(entry).size > LARGE_ENTRY) {
 		node->summed = false;
 		return;
 	}
@@ -154,7 +154,7 @@ static bool is_large(const struct tree_leaf *leaf)
 	uint64_t size = 0;
 
 	for (size_t i = 0; i < leaf->head.used; i++)
-		size += (uint64_t)leaf->entry[i]->key_size + leaf->entry[i]->value_size;
+		size += tree_entry_size(leaf->entry[i]);
 	return size >= LARGE_LEAF;
 }
 

@@ -52,13 +52,13 @@ static const uint8_t schedule[ROUNDS][BLOCK_WORDS] = {
 
 static size_t message_size(const struct tree_entry *entry)
 {
-	return SIZES_SIZE + (size_t)entry->key_size + entry->value_size + (entry->has_tag ? sizeof(uint64_t) : 0);
+	return SIZES_SIZE + tree_entry_size(entry) + (entry->has_tag ? sizeof(uint64_t) : 0);
 }
 
 static void put_sizes(const struct tree_entry *entry, uint8_t out[SIZES_SIZE])
 {
-	bytes_put_be32(out, entry->key_size);
-	bytes_put_be32(out + 4, entry->value_size);
+	bytes_put_be32(out, (uint32_t)tree_entry_key(entry).size);
+	bytes_put_be32(out + 4, (uint32_t)tree_entry_value(entry).size);
 }
 
 static struct id hash_one(const struct tree_entry *entry)
@@ -69,7 +69,7 @@ static struct id hash_one(const struct tree_entry *entry)
 	put_sizes(entry, sizes);
 	hash_init(&hash);
 	hash_update(&hash, bytes_of(sizes, sizeof sizes));
-	hash_update(&hash, bytes_of(entry->data, message_size(entry) - SIZES_SIZE));
+	hash_update(&hash, bytes_of(tree_entry_key(entry).data, message_size(entry) - SIZES_SIZE));
 	return hash_final(&hash);
 }
 
@@ -153,7 +153,7 @@ INLINE void hash_lanes(const struct hash_batch *batch)
 	for (size_t lane = 0; lane < batch->count; lane++) {
 		size[lane] = message_size(batch->entry[lane]);
 		put_sizes(batch->entry[lane], message[lane]);
-		memcpy(message[lane] + SIZES_SIZE, batch->entry[lane]->data, size[lane] - SIZES_SIZE);
+		memcpy(message[lane] + SIZES_SIZE, tree_entry_key(batch->entry[lane]).data, size[lane] - SIZES_SIZE);
 		memset(message[lane] + size[lane], 0, BLOCK_SIZE);
 		longest = size[lane] > longest ? size[lane] : longest;
 	}

@@ -11,6 +11,8 @@
 #define TREE_FANOUT 32
 #define TREE_FILL_MIN (TREE_FANOUT / 4)      /* of every node but the root */
 
+#define TREE_REFERENCES_MAX 0x7FF            /* of an entry; each is a leaf of another snapshot */
+
 #define TREE_DIGEST_LANES 8
 #define TREE_UNHASHED UINT32_MAX             /* no lane of a hash is that large */
 #define TREE_DIGEST_CACHED_MAX (1u << 15)    /* entries; up to this size, a replacement gives a leaf a cache of hashes */
@@ -33,7 +35,7 @@ struct tree_node {
 	uint64_t count;                      /* entries in the node and below */
 	uint32_t sum[TREE_DIGEST_LANES];     /* see tree_digest.c */
 	uint32_t power[TREE_DIGEST_LANES];
-	uint64_t key_head[TREE_FANOUT];      /* of each slot's (first) key, the 8 bytes after the prefix, zero-padded */
+	uint32_t key_head[TREE_FANOUT];      /* of each slot's (first) key, the 4 bytes after the prefix, zero-padded */
 };
 
 /* The hash of an entry, computed on demand. A leaf may cache it: see tree_digest.c. */
@@ -72,17 +74,18 @@ void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_en
 /* Accounts for a change at a rank. Either entry may be NULL. */
 void tree_digest_note(struct tree *tree, uint64_t rank, const struct tree_entry *removed, const struct tree_entry *added);
 
-/* Returns the 8 bytes of a key after the first `skip`, as a number that sorts like them. */
-static inline uint64_t tree_key_head(struct bytes key, size_t skip)
+/* Returns the 4 bytes of a key after the first `skip`, as a number that sorts like them. */
+static inline uint32_t tree_key_head(struct bytes key, size_t skip)
 {
-	uint64_t head = 0;
+	uint32_t head = 0;
 
-	if (key.size >= skip + sizeof head)
-		return bytes_get_be64(key.data + skip);
-	if (key.size >= sizeof head && key.size > skip)
-		return bytes_get_be64(key.data + key.size - sizeof head) << 8 * (skip + sizeof head - key.size);
+	if (key.size >= skip + sizeof head) {
+		const uint8_t *at = key.data + skip;
+
+		return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
+	}
 	for (size_t i = skip; i < key.size; i++)
-		head |= (uint64_t)key.data[i] << (56 - 8 * (i - skip));
+		head |= (uint32_t)key.data[i] << (24 - 8 * (i - skip));
 	return head;
 }
 

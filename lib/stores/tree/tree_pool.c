@@ -26,11 +26,11 @@
 #define SLOT_STEP 8     /* bytes between two size classes */
 #define CLASSES 128
 #define UNUSED_SHARE 32 /* a pass begins when this further fraction of the pool is unused */
-#define VALUE_MAX 0xFFFFFFFu /* bytes */
+#define PLACE_MAX 0x1FFF /* a place is an offset in a slab, in units of SLOT_STEP */
 #define FILL_STEPS 4
 #define SPARE_STEP 64 /* slabs that are freed in one call */
 
-static_assert(SLAB_SIZE <= UINT16_MAX, "an entry stores its offset in 16 bits");
+static_assert(SLAB_SIZE / SLOT_STEP <= PLACE_MAX, "an entry stores its place in 13 bits");
 
 struct tree_class {
 	struct list open; /* slabs with a free slot */
@@ -47,9 +47,11 @@ struct tree_slab {
 	uint32_t slots;
 	uint32_t used;  /* slots */
 	uint32_t fresh; /* offset of the first slot that was never used */
-	uint32_t freed; /* offset of a freed slot, whose key_size is the offset of the next; 0: none */
+	uint32_t freed; /* offset of a freed slot, whose slab_place is that of the next; 0: none */
 	bool is_draining;
 };
+
+static_assert(sizeof(struct tree_slab) % SLOT_STEP == 0, "every slot has a place");
 
 struct tree_pool *tree_pool_new(void)
 {
@@ -113,7 +115,7 @@ static struct tree_class *class_of(const struct tree_pool *pool, size_t size)
 
 static struct tree_slab *slab_of(struct tree_entry *entry)
 {
-	return (struct tree_slab *)(void *)((char *)entry - entry->slab_offset);
+	return (struct tree_slab *)(void *)((char *)entry - (size_t)entry->slab_place * SLOT_STEP);
 }
 
 static void set_draining(struct tree_slab *slab, bool is_draining)
@@ -157,14 +159,14 @@ static struct tree_entry *take_slot(struct tree_slab *slab, size_t size)
 	ASAN_UNPOISON_MEMORY_REGION(entry, size);
 	if (slab->freed != 0) {
 		ASSERT(entry->references == 0);
-		slab->freed = entry->key_size;
+		slab->freed = (uint32_t)entry->slab_place * SLOT_STEP;
 	} else {
 		slab->fresh += slab->slot_size;
 	}
 	if (++slab->used == slab->slots)
 		list_remove(&slab->link);
 	slab->pool->used += slab->slot_size;
-	entry->slab_offset = (uint16_t)offset;
+	entry->slab_place = offset / SLOT_STEP & PLACE_MAX;
 	return entry;
 }
 
@@ -174,8 +176,8 @@ static void free_slot(struct tree_entry *entry)
 	struct tree_pool *pool = slab->pool;
 
 	ASSERT(slab->used > 0);
-	entry->key_size = slab->freed;
-	slab->freed = entry->slab_offset;
+	entry->slab_place = slab->freed / SLOT_STEP & PLACE_MAX;
+	slab->freed = (uint32_t)((char *)entry - (char *)slab);
 	ASAN_POISON_MEMORY_REGION(entry, slab->slot_size);
 	pool->used -= slab->slot_size;
 	if (slab->used-- == slab->slots)
@@ -197,27 +199,30 @@ static void free_slot(struct tree_entry *entry)
 
 struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value, uint64_t tag)
 {
-	size_t size = offsetof(struct tree_entry, data) + key.size + value.size + (tag != 0 ? sizeof tag : 0);
+	size_t sizes = key.size < TREE_LONG && value.size <= TREE_LONG ? 0 : TREE_LONG_SIZES;
+	size_t size = offsetof(struct tree_entry, data) + sizes + key.size + value.size + (tag != 0 ? sizeof tag : 0);
 	struct tree_entry *entry;
 
-	ASSERT(key.size <= UINT32_MAX && value.size <= VALUE_MAX);
+	ASSERT(key.size <= INT32_MAX && value.size <= INT32_MAX);
 	if (pool != NULL && size <= (size_t)CLASSES * SLOT_STEP) {
 		entry = take_slot(open_slab(pool, size), size);
 	} else {
 		entry = memory_resize(NULL, size > sizeof *entry ? size : sizeof *entry);
-		entry->slab_offset = 0;
+		entry->slab_place = 0;
 	}
-	entry->references = 1;
-	entry->key_size = (uint32_t)key.size;
-	entry->value_size = value.size & VALUE_MAX;
-	entry->mark = 0;
+	entry->short_key_size = (sizes > 0 ? TREE_LONG : key.size) & TREE_LONG;
+	entry->short_value_size = value.size & TREE_LONG;
 	entry->has_tag = tag != 0;
+	entry->references = 1;
+	entry->mark = 0;
+	if (sizes > 0)
+		memcpy(entry->data, (uint32_t[]){(uint32_t)key.size, (uint32_t)value.size}, TREE_LONG_SIZES);
 	if (tag != 0)
-		bytes_put_be64(entry->data + key.size + value.size, tag);
+		bytes_put_be64(entry->data + sizes + key.size + value.size, tag);
 	if (key.size > 0)
-		memcpy(entry->data, key.data, key.size);
+		memcpy(entry->data + sizes, key.data, key.size);
 	if (value.size > 0)
-		memcpy(entry->data + key.size, value.data, value.size);
+		memcpy(entry->data + sizes + key.size, value.data, value.size);
 	return entry;
 }
 
@@ -236,7 +241,7 @@ void tree_entry_drop(struct tree_entry *entry)
 	ASSERT(entry->references > 0);
 	if (--entry->references > 0)
 		return;
-	if (entry->slab_offset != 0)
+	if (entry->slab_place != 0)
 		free_slot(entry);
 	else
 		memory_free(entry);
@@ -286,7 +291,7 @@ struct tree_entry *tree_pool_move(struct tree_pool *pool, struct tree_entry *ent
 {
 	struct tree_entry *copy;
 
-	if (entry->slab_offset == 0 || !slab_of(entry)->is_draining)
+	if (entry->slab_place == 0 || !slab_of(entry)->is_draining)
 		return entry;
 	ASSERT(entry->references == 1);
 	copy = tree_pool_copy(pool, entry);

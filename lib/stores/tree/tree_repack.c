@@ -23,10 +23,10 @@ static void copy_entries(struct repack_step *step, struct tree_leaf *leaf)
 {
 	for (size_t i = 0; i < leaf->head.used; i++) {
 		struct tree_entry *entry = leaf->entry[i];
-		size_t size = (size_t)entry->key_size + entry->value_size;
+		size_t size = tree_entry_size(entry);
 
 		step->size += VISIT_COST;
-		if (entry->slab_offset != 0 || entry->references > 1 || size > MOVED_MAX)
+		if (entry->slab_place != 0 || entry->references > 1 || size > MOVED_MAX)
 			continue;
 		leaf->entry[i] = tree_pool_copy(step->pool, entry);
 		*(struct tree_entry **)queue_put(&step->old, sizeof(struct tree_entry *)) = entry;

@@ -36,12 +36,12 @@ static void assert_digests_match(const struct tree *tree)
 	tree_hash_entries(entry, count, digest);
 	for (size_t i = 0; i < count; i++) {
 		uint8_t message[8 + LONGEST];
-		size_t size = (size_t)entry[i]->key_size + entry[i]->value_size;
+		size_t size = tree_entry_size(entry[i]);
 		struct id expected;
 
-		bytes_put_be32(message, entry[i]->key_size);
-		bytes_put_be32(message + 4, entry[i]->value_size);
-		memcpy(message + 8, entry[i]->data, size);
+		bytes_put_be32(message, (uint32_t)tree_entry_key(entry[i]).size);
+		bytes_put_be32(message + 4, (uint32_t)tree_entry_value(entry[i]).size);
+		memcpy(message + 8, tree_entry_key(entry[i]).data, size);
 		expected = id_hash(bytes_of(message, 8 + size));
 		assert_memory_equal(&digest[i], &expected, sizeof expected);
 	}

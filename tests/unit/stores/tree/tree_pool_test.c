@@ -73,7 +73,7 @@ static void assert_content(const struct tree *tree, const uint16_t *size)
 		entry = tree_next(&cursor);
 		assert_non_null(entry);
 		memset(value, size[i] % 256, size[i]);
-		assert_int_equal(bytes_get_be32(entry->data), i);
+		assert_int_equal(bytes_get_be32(tree_entry_key(entry).data), i);
 		assert_true(bytes_equal(tree_entry_value(entry), bytes_of(value, size[i])));
 		assert_int_equal(entry->mark, size[i] % 8);
 	}
@@ -145,7 +145,7 @@ static void a_removed_entry_outlives_its_tree(void **state)
 	struct tree_entry *entry = take(&tree, COUNT - 1);
 
 	(void)state;
-	assert_int_not_equal(entry->slab_offset, 0);
+	assert_int_not_equal(entry->slab_place, 0);
 	tree_fini(&tree);
 	assert_true(bytes_equal(tree_entry_value(entry), bytes_of("\5\5\5\5\5", 5)));
 	tree_entry_drop(entry);
@@ -222,7 +222,7 @@ static void the_address_sanitizer_sees_the_bounds_of_entries(void **state)
 {
 	struct tree tree = filled(5);
 	struct tree_entry *entry = take(&tree, COUNT - 1);
-	const uint8_t *end = entry->data + entry->key_size + entry->value_size;
+	const uint8_t *end = entry->data + tree_entry_size(entry);
 
 	(void)state;
 	assert_false(__asan_address_is_poisoned(end - 1));

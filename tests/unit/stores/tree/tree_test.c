@@ -677,6 +677,52 @@ static void a_second_search_by_mark_visits_only_the_changed_leaves(void **state)
 	tree_fini(&tree);
 }
 
+static void more_snapshots_than_an_entry_can_count_keep_their_content(void **state)
+{
+	enum { COUNT = 100, SNAPSHOTS = 2 * TREE_REFERENCES_MAX + 10 };
+	static struct tree snapshot[SNAPSHOTS];
+	struct tree tree = {0};
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i++)
+		put_number(&tree, i, i);
+	for (uint32_t i = 0; i < SNAPSHOTS; i++) {
+		put_number(&tree, 1, i);
+		tree_swap_at(&tree, 2, 2);
+		tree_check(&tree);
+		snapshot[i] = tree_snapshot(&tree);
+	}
+	for (uint32_t i = 0; i < SNAPSHOTS; i++) {
+		for (uint32_t key = 0; key < 4; key++)
+			assert_int_equal(number_of(tree_entry_value(tree_at(&snapshot[i], key))), key == 1 ? i : key);
+		tree_check(&snapshot[i]);
+		tree_fini(&snapshot[i]);
+	}
+	tree_check_order(&tree);
+	assert_digest_is_of_content(&tree);
+	assert_int_equal(tree_at(&tree, 0)->references, 1);
+	tree_fini(&tree);
+}
+
+static void sizes_and_tags_survive_on_both_sides_of_the_short_form(void **state)
+{
+	static const size_t sizes[] = {0, 1, TREE_LONG - 1, TREE_LONG, TREE_LONG + 1, 2 * TREE_LONG + 2};
+	uint8_t data[3 * TREE_LONG];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof data; i++)
+		data[i] = (uint8_t)(i % 251);
+	for (size_t i = 0; i < 6 * 6; i++) {
+		struct bytes key = bytes_of(data, sizes[i / 6]), value = bytes_of(data + 7, sizes[i % 6]);
+		struct tree tree = {0};
+
+		assert_null(tree_put_tagged(&tree, key, value, i << 40));
+		assert_true(bytes_equal(tree_entry_value(tree_get(&tree, key)), value));
+		assert_int_equal(tree_entry_tag(tree_get(&tree, key)), i << 40);
+		tree_fini(&tree);
+	}
+}
+
 static struct id digest_of(const char *const *values, size_t count)
 {
 	struct tree tree = {0};
@@ -756,6 +802,8 @@ int main(void)
 		cmocka_unit_test(digest_is_that_of_earlier_versions),
 		cmocka_unit_test(searches_by_mark_follow_changes_and_snapshots),
 		cmocka_unit_test(a_second_search_by_mark_visits_only_the_changed_leaves),
+		cmocka_unit_test(more_snapshots_than_an_entry_can_count_keep_their_content),
+		cmocka_unit_test(sizes_and_tags_survive_on_both_sides_of_the_short_form),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),
 		cmocka_unit_test(bases_of_the_digest_have_full_order),
 	};

@@ -21,8 +21,11 @@ void commands_open(struct consume_program *program, char *const *argv)
 	notice_never_block(); /* the commands can fill our stderr */
 	program->command = (struct slot_command){program->session.runtime, argv, &program->settings.style, MEMBER_LEASE_GRACE};
 	program->slot = memory_new(program->settings.parallel * sizeof *program->slot);
-	for (size_t i = 0; i < program->settings.parallel; i++)
+	for (size_t i = 0; i < program->settings.parallel; i++) {
 		command_slot_init(slot_of(program, i), &program->command);
+		if (program->settings.parallel <= PERSISTENT_COMMANDS_MAX)
+			command_slot_reuse_guardian(slot_of(program, i));
+	}
 }
 
 static void close_all(void *self)

@@ -113,6 +113,29 @@ blocks_one_key() { # own|replicated
 	prints "0 1" cat applied
 }
 
+@test "a slot keeps its guardian, until a command leaves a process or the guardian dies" {
+	serve replicated
+	events a b c d e f | publish replicated
+	mkfifo left never
+	background consume --order-by k -c 7 -- sh -c '
+		echo "$MOSAIK_SEQUENCE $(cat)"
+		echo $PPID >>guardians
+		[ "$MOSAIK_SEQUENCE" = 2 ] || exit 0
+		setsid sh -c "echo \$\$ >left; exec cat <>never" >/dev/null 2>&1 &
+		cat left >escaped' >out
+	member=$pid
+	is_drained() { prints 0 stream groups db -o backlog; }
+	eventually is_drained
+	kill "$(<escaped)"
+	prints "3 3" sh -c 'uniq -c guardians | cut -c 1-7'
+	kill -KILL "$(tail -n 1 guardians)"
+	events g | publish replicated
+	status_of "$member"
+	[ "$exit_status" = 0 ]
+	[ "$(<out)" = "$(events a b c d e f g | nl -v 0 -w 1 -s ' ')" ]
+	run ! kill -0 "$(tail -n 1 guardians)"
+}
+
 @test "a frozen producer costs the running record no attempt" {
 	serve own
 	events a | publish own

@@ -32,6 +32,11 @@ void command_slot_init(struct command_slot *slot, const struct slot_command *com
 		command->style->has_result ? &slot->result : NULL);
 }
 
+void command_slot_reuse_guardian(struct command_slot *slot)
+{
+	slot->reuses_guardian = true;
+}
+
 static void close_file(int *file)
 {
 	if (*file >= 0)
@@ -88,7 +93,8 @@ static int start_guarded(struct command_slot *slot, const struct slot_job *job, 
 			.lease_until = job->stop_at,
 			.grace = slot->command->grace,
 			.has_strict_grace = true,
-			.may_spare = job->may_spare});
+			.may_spare = job->may_spare,
+			.is_reusable = slot->reuses_guardian});
 	if (pipes != NULL) {
 		close(ends[1]);
 		pipes[1] = ends[0];
@@ -226,7 +232,7 @@ bool command_slot_sweep(struct command_slot *slot, bool spares)
 {
 	if (slot->leased.phase != LEASE_SUPERVISOR_IDLE && !lease_supervisor_dismiss(&slot->leased, spares))
 		return false;
-	lease_supervisor_close(&slot->leased);
+	lease_supervisor_release(&slot->leased);
 	return true;
 }
 

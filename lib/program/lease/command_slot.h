@@ -27,6 +27,7 @@ struct command_slot { /* the caller may read `refusal` */
 	struct child *child;
 	int stop_signal; /* that `child` was sent; 0: none */
 	struct lease_supervisor leased;
+	bool reuses_guardian;
 	struct persistent_command *persistent; /* NULL: the command is not persistent */
 	struct error_tail *errors; /* NULL: the command inherits stderr */
 	struct command_output *capture; /* of the running job; NULL: the command inherits stdout */
@@ -44,6 +45,8 @@ struct slot_job { /* borrowed */
 };
 
 void command_slot_init(struct command_slot *slot, const struct slot_command *command);
+/* Keeps its guardian between jobs. Only for up to PERSISTENT_COMMANDS_MAX slots, for the reason given there. */
+void command_slot_reuse_guardian(struct command_slot *slot);
 void command_slot_stop(struct command_slot *slot); /* starts to end its processes */
 void command_slot_fini(struct command_slot *slot); /* blocks until they have ended. The loop must run once more */
 

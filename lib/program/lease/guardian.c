@@ -10,11 +10,13 @@
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "program/lease/guardian_job.h"
 #include "program/stdio/command.h"
 #include "program/options/exit.h"
 #include "program/options/options.h"
@@ -98,8 +100,6 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 	send_report(guard, &(struct guardian_report){.event = GUARDIAN_STARTED, .detail = getpid()});
 	if (is_foreground)
 		terminal_give(getpid());
-	for (int number = 1; number < NSIG; number++)
-		signal(number, SIG_DFL);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -308,6 +308,13 @@ static msec next_step(const struct guard *guard, msec now)
 	return is_ending(guard) ? guard->kill_at : guard->lease_until;
 }
 
+static void close_output(struct guard *guard)
+{
+	if (guard->output >= 0)
+		close(guard->output);
+	guard->output = -1;
+}
+
 /* Uses a timerfd because, unlike the timeout of poll(2), it advances while the host is suspended. */
 static void wait_for_events(struct guard *guard, msec due)
 {
@@ -320,7 +327,7 @@ static void wait_for_events(struct guard *guard, msec due)
 	(void)timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &at, NULL);
 	(void)poll(wait, 4, -1);
 	if (wait[3].revents != 0)
-		guard->output = -1;
+		close_output(guard);
 	if (wait[1].revents != 0) /* first, so that a signal does not count for a command that has already exited */
 		reap(guard);
 	if (wait[0].revents != 0)
@@ -396,30 +403,37 @@ static int watch_children(void)
 
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, NULL);
+	for (int number = 1; number < NSIG; number++) /* for the commands; the guardian blocks them all */
+		signal(number, SIG_DFL);
 	sigemptyset(&children);
 	sigaddset(&children, SIGCHLD);
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
 	return signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Returns false if the command was not started; *end then has the reason. */
-static bool start_command(struct guard *guard, bool is_foreground, struct guardian_end *end)
+/* Sets up the descriptors of the guardian and of its first command. */
+static bool open_guard(struct guard *guard)
 {
 	const struct guardian_options *options = guard->options;
 	bool has_input = !options->input || dup2(child_input_open(options->input), STDIN_FILENO) >= 0;
-	bool is_ready = false;
 
-	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	if (options->pipes)
 		has_input = dup2(options->pipes[0], STDIN_FILENO) >= 0 && dup2(options->pipes[1], STDOUT_FILENO) >= 0;
-	has_input = has_input && (!options->errors || dup2(*options->errors, STDERR_FILENO) >= 0);
-	if (has_input &&
-		(!options->output || (dup2(options->output[1], STDOUT_FILENO) >= 0 && close(options->output[1]) == 0))) {
-		close_own_fds(guard);
-		guard->children = watch_children();
-		guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-		is_ready = guard->children >= 0 && guard->timer >= 0 && pipe2(guard->kill_switch, O_CLOEXEC) == 0;
-	}
+	if (!has_input || (options->errors && dup2(*options->errors, STDERR_FILENO) < 0) ||
+		(options->output && (dup2(options->output[1], STDOUT_FILENO) < 0 || close(options->output[1]) != 0)))
+		return false;
+	close_own_fds(guard);
+	guard->children = watch_children();
+	guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+	return guard->children >= 0 && guard->timer >= 0 && pipe2(guard->kill_switch, O_CLOEXEC) == 0;
+}
+
+/* Returns false if the command was not started; *end then has the reason. */
+static bool start_command(struct guard *guard, bool is_ready, bool is_foreground, struct guardian_end *end)
+{
+	const struct guardian_options *options = guard->options;
+
+	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	end->lease_was_over = guardian_clock() >= guard->lease_until;
 	if (end->lease_was_over)
 		return false;
@@ -432,12 +446,53 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 	arm_kill_switch(guard, guard->command);
 	if (options->pipes) /* so that the caller notices when the command closes them */
 		close(STDIN_FILENO);
-	if (options->pipes || options->output)
+	if (options->pipes || guard->output >= 0 || options->is_reusable)
 		close(STDOUT_FILENO);
 	return true;
 }
 
-_Noreturn static void guardian_main(const struct guardian_options *options, int orders, int reports)
+/* The guardian is a subreaper, so without a child it has no descendant that a later job could be blamed for. */
+static bool can_be_reused(const struct guard *guard)
+{
+	return guard->options->is_reusable && !guard->lease_was_over && guard->leftovers == LEFTOVERS_NONE &&
+		waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD;
+}
+
+static struct guardian_report run_command(struct guard *guard, bool is_ready, bool is_foreground)
+{
+	struct guardian_report report = {.event = GUARDIAN_ENDED};
+
+	if (!start_command(guard, is_ready, is_foreground, &report.end))
+		return report;
+	guard_command(guard);
+	arm_kill_switch(guard, 0);
+	close_output(guard);
+	report.end = (struct guardian_end){.status = guard->status,
+		.lease_was_over = guard->lease_was_over,
+		.reading = guard->options->input ? child_input_reading(STDIN_FILENO) : CHILD_READ_ALL};
+	report.is_idle = can_be_reused(guard);
+	return report;
+}
+
+/* Waits for the next job, and resets the guard for it. Exits if there is none. */
+static void await_job(struct guard *guard, struct guardian_options *options, struct guardian_job *job)
+{
+	if (!guardian_job_receive(guard->orders, job))
+		_exit(0);
+	options->argv = job->strings;
+	options->may_spare = job->may_spare;
+	*guard = (struct guard){.options = options,
+		.lease_until = job->lease_until,
+		.kill_at = MSEC_NEVER,
+		.orders = guard->orders,
+		.reports = guard->reports,
+		.output = job->output,
+		.children = guard->children,
+		.timer = guard->timer,
+		.kill_switch = {guard->kill_switch[0], guard->kill_switch[1]}};
+}
+
+_Noreturn static void guardian_main(struct guardian_options *options, int orders, int reports)
 {
 	struct guard guard = {.options = options,
 		.lease_until = options->lease_until,
@@ -448,16 +503,16 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 		.reports = reports,
 		.output = options->output ? options->output[0] : -1};
 	bool is_foreground = guard.shares_terminal && terminal_is_ours();
-	struct guardian_report report = {.event = GUARDIAN_ENDED};
+	struct guardian_job job = {};
 
 	setpgid(0, 0);
 	prctl(PR_SET_NAME, "mosaik-guardian"); /* killing the caller by name must not kill the guardian */
-	if (start_command(&guard, is_foreground, &report.end)) {
-		guard_command(&guard);
-		arm_kill_switch(&guard, 0);
-		report.end = (struct guardian_end){.status = guard.status,
-			.lease_was_over = guard.lease_was_over,
-			.reading = options->input ? child_input_reading(STDIN_FILENO) : CHILD_READ_ALL};
+	struct guardian_report report = run_command(&guard, open_guard(&guard), is_foreground);
+
+	while (report.is_idle) {
+		send_report(&guard, &report);
+		await_job(&guard, options, &job);
+		report = run_command(&guard, true, false);
 	}
 	if (options->host_lock)
 		local_lock_release(options->host_lock);
@@ -474,7 +529,8 @@ enum error guardian_start(const struct guardian_options *options, struct guardia
 	sigset_t all, before;
 	pid_t pid;
 
-	if (pipe2(orders, O_CLOEXEC) != 0)
+	if ((options->is_reusable ? socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, orders) : pipe2(orders, O_CLOEXEC)) !=
+		0)
 		return ERROR_SYSTEM;
 	if (pipe2(reports, O_CLOEXEC) != 0) {
 		close(orders[0]);
@@ -485,9 +541,11 @@ enum error guardian_start(const struct guardian_options *options, struct guardia
 	sigprocmask(SIG_SETMASK, &all, &before); /* the loop's handlers would write to pipes that both processes share */
 	pid = fork();
 	if (pid == 0) {
+		struct guardian_options own = *options;
+
 		close(orders[1]);
 		close(reports[0]);
-		guardian_main(options, orders[0], reports[1]);
+		guardian_main(&own, orders[0], reports[1]);
 	}
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	close(orders[0]);

@@ -15,6 +15,9 @@
  * An order renews the lease, passes on a signal, or spares the rest of the group. A report announces that the command has
  * started, could not be executed, was stopped on the terminal, cannot be signalled, or has ended. Each is one struct, written
  * to a pipe in one call, which is atomic for so few bytes. lease_supervisor.h is the caller's side.
+ *
+ * A fork of the caller costs as much as a short command. With `is_reusable`, a guardian therefore stays for the next job
+ * (guardian_job.h), if its command has ended undisturbed and has left no descendant.
  */
 #ifndef CMD_GUARDIAN_H
 #define CMD_GUARDIAN_H
@@ -45,6 +48,7 @@ struct guardian_options {            /* pointers are borrowed */
 	 * the order `spares` releases these processes, and closing the pipe without it ends them.
 	 */
 	bool may_spare;
+	bool is_reusable;            /* only with `input`, and without the next two */
 	const char *token;           /* the command's MOSAIK_LOCK_TOKEN; NULL: none */
 	/* The guardian takes over this lock, and releases it when the command's group is empty. NULL: none. */
 	struct local_lock *host_lock;
@@ -70,6 +74,7 @@ struct guardian_report {
 	enum guardian_event event;
 	int detail;              /* STARTED: the command's process group. STOPPED: the signal */
 	struct guardian_end end; /* ENDED */
+	bool is_idle;            /* ENDED: the guardian waits for another job */
 };
 
 struct guardian {      /* the caller must close both pipes and reap the process */

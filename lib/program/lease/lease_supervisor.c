@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "program/lease/guardian_job.h"
 #include "program/stdio/command.h"
 #include "program/options/exit.h"
 #include "io/os/stdio.h"
@@ -24,9 +25,15 @@ static void on_readable(void *supervisor)
 void lease_supervisor_start(struct lease_supervisor *self, struct uv_loop_s *loop, const struct guardian_options *options)
 {
 	ASSERT(self->phase == LEASE_SUPERVISOR_IDLE);
+	if (self->is_guardian_idle && !guardian_job_send(self->guardian.orders, options))
+		lease_supervisor_close(self);
 	*self = (struct lease_supervisor){.phase = LEASE_SUPERVISOR_RUNNING,
+		.guardian = self->guardian,
+		.reports = self->reports,
 		.is_readable = true,
 		.lease_until = options->lease_until};
+	if (self->reports)
+		return;
 	if (guardian_start(options, &self->guardian) == OK) {
 		self->reports = input_open(loop, self->guardian.reports, on_readable, self);
 		return;
@@ -83,6 +90,7 @@ static void handle_report(struct lease_supervisor *self, struct guardian_report 
 		report->end.was_not_started |= self->end.was_not_started;
 		self->phase = LEASE_SUPERVISOR_ENDED;
 		self->end = report->end;
+		self->is_guardian_idle = report->is_idle;
 		break;
 	}
 }
@@ -146,6 +154,8 @@ bool lease_supervisor_dismiss(struct lease_supervisor *self, bool spares)
 	size_t size;
 
 	ASSERT(self->phase == LEASE_SUPERVISOR_ENDED);
+	if (self->is_guardian_idle)
+		return true;
 	if (self->reports && self->guardian.orders >= 0) {
 		if (spares)
 			send_order(self, &(struct guardian_order){.spares = true});
@@ -170,6 +180,14 @@ void lease_supervisor_close(struct lease_supervisor *self)
 	child_free(self->child);
 	self->child = NULL;
 	self->reports = NULL;
+	self->is_guardian_idle = false;
+	self->phase = LEASE_SUPERVISOR_IDLE;
+}
+
+void lease_supervisor_release(struct lease_supervisor *self)
+{
+	if (!self->is_guardian_idle)
+		lease_supervisor_close(self);
 	self->phase = LEASE_SUPERVISOR_IDLE;
 }
 

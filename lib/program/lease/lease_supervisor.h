@@ -2,7 +2,7 @@
  * lease_supervisor.h - the caller's side of every command that runs under a lease. It starts the command's guardian
  * (guardian.h), passes on renewals and signals, and collects the result. All times are by guardian_clock.
  *
- *      IDLE --start--> RUNNING --turn--> ENDED --close--> IDLE
+ *      IDLE --start--> RUNNING --turn--> ENDED --close or release--> IDLE
  */
 #ifndef CMD_LEASE_SUPERVISOR_H
 #define CMD_LEASE_SUPERVISOR_H
@@ -21,6 +21,7 @@ struct lease_supervisor {   /* starts zeroed; the caller may read the first six 
 	struct guardian guardian;
 	struct input *reports;     /* NULL: there is no guardian */
 	bool is_readable;
+	bool is_guardian_idle;     /* it waits for the next start */
 	pid_t group;               /* of the command; 0: not started yet */
 	msec lease_until;          /* as last sent to the guardian */
 	struct child *child;       /* a command without a guardian */
@@ -45,12 +46,14 @@ bool lease_supervisor_turn(struct lease_supervisor *self);
  */
 void lease_supervisor_run(struct lease_supervisor *self, struct remote *remote, msec (*renew)(void *holder), void *holder);
 /*
- * In ENDED: spares or ends the rest of the command's group, without blocking. Returns whether the guardian has exited, so that
- * lease_supervisor_close will not wait. The event loop wakes when that happens; call it again then.
+ * In ENDED: spares or ends the rest of the command's group, without blocking. Returns whether the guardian is gone or idle,
+ * so that lease_supervisor_release will not wait. The event loop wakes when that happens; call it again then.
  */
 bool lease_supervisor_dismiss(struct lease_supervisor *self, bool spares);
-/* Ends the lease, and blocks until the guardian has exited. The loop must run once more. Does nothing in IDLE. */
+/* Ends the lease, and blocks until any guardian has exited. The loop must run once more. */
 void lease_supervisor_close(struct lease_supervisor *self);
+/* The same, but keeps an idle guardian. The next start must differ only in the options that guardian_job.h sends. */
+void lease_supervisor_release(struct lease_supervisor *self);
 
 /* Converts a time to the remote's clock. That clock stops during suspend, so the result is valid only for the next wait. */
 msec lease_supervisor_loop_time(const struct remote *remote, msec at);

@@ -164,6 +164,11 @@ void delivery_on_group(struct stream_delivery *delivery, msec now, const struct 
 		name, delivery->options.name);
 }
 
+bool delivery_on_version(struct stream_delivery *delivery, msec now, const struct stored_group *group)
+{
+	return delivery->producer == NULL || leader_on_version(delivery->producer, now, group, outbox_of(delivery));
+}
+
 void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size)
 {
 	if (delivery->producer != NULL)

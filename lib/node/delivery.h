@@ -19,7 +19,7 @@ struct delivery_ops {
 	/* Answer with delivery_supply or delivery_on_damage. */
 	void (*read)(void *self, uint64_t offset, enum read_demand demand);
 	void (*barrier)(void *self, uint64_t token); /* starts a linearizable read; answer with delivery_on_barrier */
-	/* Proposes the checkpoint, which applies only in this term and if the stored version is `expected` (0: none). */
+	/* Proposes a checkpoint or patch. It applies only in this term, and to the stored version `expected` (0: none). */
 	void (*put_group)(void *self, const struct stored_group *group, uint64_t expected);
 	uint64_t (*offset_at)(void *self, msec age, msec date); /* see producer_sought; may be STREAM_OFFSET_UNKNOWN */
 	struct backlog_size (*measure)(void *self, msec now, uint64_t offset);
@@ -46,13 +46,14 @@ void delivery_free(struct stream_delivery *delivery, msec now); /* before the no
 void delivery_lead(struct stream_delivery *delivery, msec now, uint64_t term, const struct past *log);
 void delivery_follow(struct stream_delivery *delivery, msec now); /* it does not lead; may be repeated */
 
-/* The rest does nothing unless this replica leads. Report the first four as they are applied, in log order. */
+/* The rest does nothing unless this replica leads. Report the first five as they are applied, in log order. */
 
 /* Takes the blob; see leader_write. The records need not be in the journal yet. */
 void delivery_on_batch(struct stream_delivery *delivery, msec now, struct supply batch);
 bool delivery_skip_batch(struct stream_delivery *delivery, msec now, uint64_t count); /* see leader_skip */
 void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first);
 void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
+bool delivery_on_version(struct stream_delivery *delivery, msec now, const struct stored_group *group); /* as in leader.h */
 void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size); /* bytes, above 0; from the next batch on */
 /* From the settings; its unset parts come from options.retry. Call it in every turn, before delivery_turn. */
 void delivery_set_retry(struct stream_delivery *delivery, struct retry_policy policy);

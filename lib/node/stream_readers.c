@@ -44,7 +44,8 @@ static void start_barrier(void *self, uint64_t token)
 static void put_group(void *self, const struct stored_group *group, uint64_t expected)
 {
 	struct stream_readers *readers = self;
-	const struct stream_command command = {.kind = STREAM_PUT_GROUP,
+	const struct stream_command command = {.kind = checkpoint_is_patch(group->checkpoint) ? STREAM_PATCH_GROUP
+											      : STREAM_PUT_GROUP,
 		.id = group->name,
 		.term = readers->term, /* R4 */
 		.expected = expected,
@@ -161,13 +162,30 @@ static bool on_batches(struct stream_readers *readers, msec now, struct bytes pa
 	return true;
 }
 
+/* An earlier producer of this term may have made it. If the stored version is a later one, an event for that follows. */
+static void on_patch(struct stream_readers *readers, msec now, struct stored_group group)
+{
+	struct stream_checkpoint stored;
+
+	if (delivery_on_version(readers->delivery, now, &group) ||
+		!stream_state_find_group(group_state(readers->group), &group.name, &stored) || stored.version != group.version)
+		return;
+	group.checkpoint = stored.bytes;
+	delivery_on_group(readers->delivery, now, &group);
+}
+
 static void on_group(struct stream_readers *readers, msec now, struct bytes encoded)
 {
 	struct stream_command put;
 
-	if (stream_command_decode(encoded, &put) == OK)
-		delivery_on_group(readers->delivery, now,
-			&(struct stored_group){put.id, put.bytes.size > 0 ? put.version : 0, put.bytes});
+	if (stream_command_decode(encoded, &put) != OK)
+		return;
+	const struct stored_group group = {put.id, put.bytes.size > 0 ? put.version : 0, put.bytes};
+
+	if (put.kind == STREAM_PATCH_GROUP)
+		on_patch(readers, now, group);
+	else
+		delivery_on_group(readers->delivery, now, &group);
 }
 
 static void supply(struct stream_readers *readers, msec now, struct bytes page)

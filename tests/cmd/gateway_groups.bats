@@ -255,3 +255,14 @@ has_leased_sample() { # OFFSETS
 	run -124 mosaik-stream pause s cli -w 1 -W "$(scaled 60)"
 	[[ $output == *web7* ]]
 }
+
+@test "a stored log with patches of a group gives its failed records, their errors and its offset" {
+	use_sample_network patched
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/patched-1.tar.gz" --no-same-owner
+	ready mosaik-stream serve s --keep all --attempts 1 --expect 1 --lan --data stream
+	gateway g
+	claim
+	[ "$seqs" = 22 ]
+	[ "$(mosaik-stream failed s g -o offset | xargs)" = "$(echo {0..19} 21)" ]
+	[ "$(mosaik-stream failed s g -j | jq -sc 'last | [.status, .last_error]')" = '[7,"no disk"]' ]
+}

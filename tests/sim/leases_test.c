@@ -12,7 +12,10 @@
 
 #include <cmocka.h>
 
+#include "consensus/member/group_gate.h"
 #include "core/base/minmax.h"
+#include "core/wire/cbor.h"
+#include "core/wire/level.h"
 #include "core/work/batch_rule.h"
 #include "node/node_internal.h"
 #include "streams/protocol/streams_internal.h"
@@ -48,12 +51,14 @@ enum leases_counter {
 	REWINDS,
 	ISOLATIONS,
 	DEATHS,
+	PATCHES,
+	SNAPSHOTS,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"claimed records", "records for members", "confirmed acknowledgements",
 	"renewals", "lost leases", "repeated claims", "cancelled claims", "leases at a new leader", "rewinds with leases",
-	"leaders isolated at an expiry", "gateways that died in a wait"};
+	"leaders isolated at an expiry", "gateways that died in a wait", "patches", "snapshots loaded"};
 
 struct model_record {
 	uint8_t key, failures; /* that are left */
@@ -96,6 +101,8 @@ struct leases_world {
 	struct model_record record[RECORDS];
 	uint64_t offered, ids, tickets, term;
 	msec ttl_max, heal_at;
+	msec upgrade_at; /* the end of the upgrade, which permits patches */
+	uint64_t version; /* of the last checkpoint that was checked */
 	msec served_at; /* the last time at which no claim was waiting beside a ready record */
 	uint64_t *count;
 };
@@ -556,6 +563,43 @@ static void check_waits(struct leases_world *world, const struct crew *crew)
 	expect(world, world->sim->now < world->served_at + WAKE_WITHIN, "a claim waits although a record is ready");
 }
 
+/* Reading a checkpoint encodes it, so most patches must be left to meet the decoded form. */
+static void check_checkpoint(struct leases_world *world, const struct crew *crew, const struct group *member)
+{
+	const struct crew_commit *commit = &crew->commit;
+	struct stream_checkpoint stored;
+	struct buffer taken = {};
+
+	if (commit->next_version != world->version && checkpoint_is_patch(buffer_bytes(&commit->encoded))) {
+		expect(world, group_gate_level(member) == level_latest(), "a patch is proposed before the end of the upgrade");
+		world->count[PATCHES]++;
+	}
+	world->version = commit->next_version;
+	if (draw(world, 10) > 0 || !stream_state_find_group(group_state(member), &group, &stored) ||
+		stored.version != commit->next_version || !checkpoint_image_encode(&crew->account->taken, &taken))
+		return;
+	expect(world, bytes_equal(stored.bytes, buffer_bytes(&taken)), "the stored checkpoint is not the one that was taken");
+	buffer_fini(&taken);
+}
+
+/* The logs are too short for compaction, so a member replaces its groups with those of its own snapshot. */
+static void load_snapshot(struct leases_world *world, const struct group *member)
+{
+	const struct state *state = group_state(member);
+	void *frozen = state->ops->freeze(state->self);
+	struct stream_checkpoint stored;
+	struct buffer items = {};
+	struct bytes item;
+
+	(void)state->ops->items(frozen, &(uint64_t){0}, SIZE_MAX, &items);
+	state->ops->thaw(frozen);
+	for (struct bytes rest = buffer_bytes(&items); cbor_bytes_next(&rest, &item);)
+		if (stream_state_decode_group(item, &stored))
+			expect(world, state->ops->restore(state->self, item) == OK, "a member refuses its snapshot");
+	buffer_fini(&items);
+	world->count[SNAPSHOTS]++;
+}
+
 static void tick_leader(struct leases_world *world)
 {
 	size_t leader;
@@ -565,7 +609,12 @@ static void tick_leader(struct leases_world *world)
 		world->served_at = world->sim->now;
 		return;
 	}
+	struct group *member = world->stream.cluster.host[leader].group;
+
 	check_waits(world, crew);
+	check_checkpoint(world, crew, member);
+	if (world->sim->now >= world->upgrade_at && group_gate_level(member) < level_latest())
+		(void)!group_gate_open(member, world->sim->now, level_latest());
 	if (world->term != world->stream.readers[leader].term)
 		world->count[RESTORED] += crew->callers.leases.count;
 	world->term = world->stream.readers[leader].term;
@@ -579,7 +628,10 @@ static void tick_leader(struct leases_world *world)
 static void on_tick(struct sim *sim, void *subject)
 {
 	struct leases_world *world = subject;
+	const struct group *member = world->stream.cluster.host[draw(world, world->stream.cluster.members)].group;
 
+	if (member != NULL && draw(world, 50) == 0)
+		load_snapshot(world, member);
 	if (sim->now < FAULTS_UNTIL && draw(world, 50) == 0)
 		world->offered = u64_min(world->offered + draw(world, 10), RECORDS);
 	if (world->heal_at != 0 && sim->now >= world->heal_at) {
@@ -649,6 +701,7 @@ static void choose_workload(struct leases_world *world)
 	world->mode.retry.attempts = ATTEMPTS;
 	world->has_faults = draw(world, 5) > 0;
 	world->has_rewinds = draw(world, 2) == 0;
+	world->upgrade_at = draw(world, 2) == 0 ? 0 : (msec)draw(world, 2 * FAULTS_UNTIL);
 	world->callers = draw(world, 3) == 0 ? 1 : CALLERS;
 	world->workers = draw(world, WORKERS + 1);
 	world->ttl_max = draw(world, 4) == 0 ? 25000 : 4000;

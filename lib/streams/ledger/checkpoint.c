@@ -1,7 +1,6 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "streams/ledger/checkpoint.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/check.h"
@@ -57,10 +56,20 @@ void checkpoint_records_fini(struct checkpoint_records *records)
 	*records = (struct checkpoint_records){.record = NULL};
 }
 
+static bool have_same_state(const struct checkpoint_record *a, const struct checkpoint_record *b)
+{
+	return a->holder == b->holder && a->attempts == b->attempts && a->status == b->status && a->state == b->state &&
+		a->shared == b->shared;
+}
+
+bool checkpoint_record_equal(const struct checkpoint_record *a, const struct checkpoint_record *b)
+{
+	return a->offset == b->offset && have_same_state(a, b);
+}
+
 static bool continues(const struct checkpoint_record *last, const struct checkpoint_record *record)
 {
-	return record->offset == last->offset + 1 && record->holder == last->holder && record->attempts == last->attempts &&
-		record->status == last->status && record->state == last->state && record->shared == last->shared;
+	return record->offset == last->offset + 1 && have_same_state(last, record);
 }
 
 static void put_run(struct buffer *out, const struct checkpoint_record *record, uint64_t count)
@@ -138,29 +147,40 @@ uint64_t checkpoint_needs(struct bytes stored)
 		(format >= FORMAT_WITH_HOSTS ? SKILL_V0_9 : 0) | criteria_needs(cbor_bytes(&in));
 }
 
-static int compare_offset(const void *offset, const void *record)
+size_t checkpoint_records_below(const struct checkpoint_records *records, uint64_t offset)
 {
-	uint64_t a = *(const uint64_t *)offset, b = ((const struct checkpoint_record *)record)->offset;
+	size_t low = 0, high = records->count;
 
-	return (a > b) - (a < b);
+	if (high == 0 || records->record[high - 1].offset < offset)
+		return high;
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (records->record[middle].offset < offset)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
 }
 
 const struct checkpoint_record *checkpoint_records_find(const struct checkpoint_records *records, uint64_t offset)
 {
-	return records->count > 0 ? bsearch(&offset, records->record, records->count, sizeof *records->record, compare_offset)
-				  : NULL;
+	size_t at = checkpoint_records_below(records, offset);
+
+	return at < records->count && records->record[at].offset == offset ? &records->record[at] : NULL;
 }
 
-static bool is_current(const void *self, uint64_t offset, bool is_retried)
+bool checkpoint_records_keep_error(const void *records, uint64_t offset, bool is_retried)
 {
-	const struct checkpoint_record *record = checkpoint_records_find(self, offset);
+	const struct checkpoint_record *record = checkpoint_records_find(records, offset);
 
 	return record != NULL && (is_retried || record->state == CHECKPOINT_FAILED);
 }
 
 void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct buffer *out)
 {
-	failure_texts_select(checkpoint->errors, is_current, &checkpoint->records, out);
+	failure_texts_select(checkpoint->errors, checkpoint_records_keep_error, &checkpoint->records, out);
 }
 
 /* The oldest format that can hold it. */
@@ -257,8 +277,7 @@ static bool get_records(struct bytes runs, enum format format, struct group_chec
 	return runs.size % RUN_SIZE == 0;
 }
 
-/* Reads the next item of a CBOR sequence. */
-static uint64_t take_number(struct bytes *rest, uint64_t max, bool *is_valid)
+uint64_t checkpoint_take_number(struct bytes *rest, uint64_t max, bool *is_valid)
 {
 	struct cbor in;
 
@@ -278,14 +297,14 @@ static bool get_packed_records(struct bytes rest, enum format format, struct gro
 	uint64_t end = 0;
 
 	while (is_valid && rest.size > 0 && runs.size / RUN_SIZE <= CHECKPOINT_RECORDS_MAX) {
-		struct checkpoint_record record = {.offset = end + take_number(&rest, INT64_MAX, &is_valid)};
-		uint64_t head = take_number(&rest, UINT32_MAX, &is_valid);
+		struct checkpoint_record record = {.offset = end + checkpoint_take_number(&rest, INT64_MAX, &is_valid)};
+		uint64_t head = checkpoint_take_number(&rest, UINT32_MAX, &is_valid);
 
 		if (head % 2 == 1) {
-			record.holder = take_number(&rest, UINT64_MAX, &is_valid);
-			record.attempts = (uint32_t)take_number(&rest, UINT32_MAX, &is_valid);
-			record.status = (uint8_t)take_number(&rest, UINT8_MAX, &is_valid);
-			record.state = (uint8_t)take_number(&rest, UINT8_MAX, &is_valid);
+			record.holder = checkpoint_take_number(&rest, UINT64_MAX, &is_valid);
+			record.attempts = (uint32_t)checkpoint_take_number(&rest, UINT32_MAX, &is_valid);
+			record.status = (uint8_t)checkpoint_take_number(&rest, UINT8_MAX, &is_valid);
+			record.state = (uint8_t)checkpoint_take_number(&rest, UINT8_MAX, &is_valid);
 		}
 		put_run(&runs, &record, head / 2);
 		end = record.offset + head / 2;

@@ -90,9 +90,12 @@ struct checkpoint_summary {
 	uint64_t lost; /* unfinished or failed records that were deleted; with a filter, an upper bound */
 };
 
+bool checkpoint_record_equal(const struct checkpoint_record *a, const struct checkpoint_record *b);
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record); /* its offset must be new */
 const struct checkpoint_record *checkpoint_records_find(const struct checkpoint_records *records,
 	uint64_t offset); /* or NULL */
+size_t checkpoint_records_below(const struct checkpoint_records *records, uint64_t offset); /* their number */
+failure_test checkpoint_records_keep_error; /* whether a checkpoint with these records stores that error */
 /* Removes those below `first`, and returns their number. */
 size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t first);
 void checkpoint_records_fini(struct checkpoint_records *records);
@@ -104,6 +107,8 @@ void checkpoint_select_errors(const struct group_checkpoint *checkpoint, struct 
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);
 /* *out borrows from `stored`, and the caller frees out->records. ERROR_MALFORMED. */
 MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out);
+/* Reads the next number of a CBOR sequence. Clears *is_valid if there is none up to `max`. */
+uint64_t checkpoint_take_number(struct bytes *rest, uint64_t max, bool *is_valid);
 
 /* The retained records are those from `first` up to `next`. */
 struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next);

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/wire/limits.h"
 #include "core/work/retry_policy.h"
+#include "streams/records/record_id.h"
 
 #define HEAD_SIZE 10
 #define DETAIL_SIZE 10 /* without the host */
@@ -152,4 +153,50 @@ void failure_texts_select(struct bytes list, failure_test *is_current, const voi
 	while (next_item(&list, &item))
 		if (is_current(self, item.offset, item.cause.is_retried))
 			buffer_append(out, item.encoded);
+}
+
+void failure_texts_prune(struct buffer *list, struct bytes mask, failure_test *is_current, const void *self)
+{
+	struct bytes rest = buffer_bytes(list);
+	struct item item;
+
+	list->size = 0;
+	for (size_t n = 0; next_item(&rest, &item); n++) {
+		if (record_mask_has(mask, n) || !is_current(self, item.offset, item.cause.is_retried))
+			continue;
+		if (list->data + list->size != item.encoded.data)
+			memmove(list->data + list->size, item.encoded.data, item.encoded.size);
+		list->size += item.encoded.size;
+	}
+}
+
+static bool skip_prefix(struct bytes *list, struct bytes prefix)
+{
+	if (prefix.size > list->size || !bytes_equal(prefix, bytes_of(list->data, prefix.size)))
+		return false;
+	if (prefix.size > 0)
+		*list = bytes_of(list->data + prefix.size, list->size - prefix.size);
+	return true;
+}
+
+struct bytes failure_texts_compare(struct bytes earlier, struct bytes later, struct buffer *mask)
+{
+	struct item item;
+
+	if (skip_prefix(&later, earlier))
+		return later;
+	for (size_t n = 0; next_item(&earlier, &item); n++)
+		if (!skip_prefix(&later, item.encoded))
+			record_mask_set(mask, n);
+	return later;
+}
+
+bool failure_texts_next_offset(struct bytes *rest, uint64_t *out)
+{
+	struct item item;
+
+	if (!next_item(rest, &item))
+		return false;
+	*out = item.offset;
+	return true;
 }

@@ -33,5 +33,10 @@ void failure_texts_set(struct buffer *list, uint64_t offset, struct failure_caus
 typedef bool failure_test(const void *self, uint64_t offset, bool is_retried);
 /* Appends the items that pass the test to *out. */
 void failure_texts_select(struct bytes list, failure_test *is_current, const void *self, struct buffer *out);
+/* Removes the items that fail the test, or are in the mask (record_id.h) by their position. */
+void failure_texts_prune(struct buffer *list, struct bytes mask, failure_test *is_current, const void *self);
+/* Adds the items of `earlier` that `later` does not continue with to the mask. Returns the rest of `later`. */
+struct bytes failure_texts_compare(struct bytes earlier, struct bytes later, struct buffer *mask);
+bool failure_texts_next_offset(struct bytes *rest, uint64_t *out); /* false: the list has ended */
 
 #endif

@@ -25,6 +25,35 @@ static void raise_to(uint64_t *value, uint64_t least)
 		*value = least;
 }
 
+/* ---- changed records ---- */
+
+void account_note_change(struct account *account, struct open_record *record)
+{
+	struct record_changes *changes = &account->changes;
+
+	if (record->offset >= changes->from || record->change != 0)
+		return;
+	changes->change = memory_grow(changes->change, &changes->capacity, changes->count + 1, sizeof *changes->change);
+	changes->change[changes->count++] = (struct record_change){record->offset, record};
+	record->change = (uint32_t)changes->count;
+}
+
+void account_note_changes_from(struct account *account, uint64_t offset)
+{
+	account->changes.from = u64_min(account->changes.from, offset);
+}
+
+void account_forget_changes(struct account *account)
+{
+	struct record_changes *changes = &account->changes;
+
+	for (size_t i = 0; i < changes->count; i++)
+		if (changes->change[i].record != NULL)
+			changes->change[i].record->change = 0;
+	memory_free(changes->change);
+	*changes = (struct record_changes){.from = account->cursor};
+}
+
 /* ---- accounts ---- */
 
 void account_set_criteria(struct account *account, const struct criteria *criteria)
@@ -83,6 +112,7 @@ static struct open_record *open_before(struct account *account, struct list *nex
 
 	ASSERT(account->is_group && account->open_count < LEDGER_OPEN_MAX);
 	ASSERT(next->prev == &account->open || open_record_of(next->prev)->offset < offset);
+	account_note_changes_from(account, offset);
 	record->offset = offset;
 	record->is_marked = offset < account->exposed;
 	if (inline_size > 0)
@@ -151,6 +181,7 @@ size_t account_index_memory(const struct account *account)
 
 void account_set_block(struct account *account, struct open_record *record, enum record_block block)
 {
+	account_note_change(account, record);
 	account->blocked -= record->block == BLOCK_ACTIVE;
 	account->blocked += block == BLOCK_ACTIVE;
 	record->block = (uint8_t)block;
@@ -159,6 +190,7 @@ void account_set_block(struct account *account, struct open_record *record, enum
 void account_delay(struct account *account, struct open_record *record, msec due)
 {
 	ASSERT(due >= 0);
+	account_note_change(account, record);
 	heap_set(&account->waiting, &record->wait, (uint64_t)due << WAIT_ORDER_BITS | record->offset % (1u << WAIT_ORDER_BITS));
 }
 
@@ -166,6 +198,7 @@ void account_end_delay(struct account *account, struct open_record *record)
 {
 	if (!open_record_waits(record))
 		return;
+	account_note_change(account, record);
 	heap_remove(&account->waiting, &record->wait);
 	if (account->waiting.count == 0)
 		heap_fini(&account->waiting);
@@ -187,6 +220,8 @@ void account_finish(struct account *account, struct open_record *record)
 	account_end_delay(account, record);
 	key_queues_remove(&account->keys, record);
 	account_set_block(account, record, BLOCK_NONE);
+	if (record->change != 0) /* account_set_block has noted it */
+		account->changes.change[record->change - 1].record = NULL;
 	account->open_count--;
 	account->open_bytes -= record->size;
 	*(record->loaded != NULL ? &account->loaded_bytes : &account->inline_bytes) -= record->encoded.size;
@@ -262,6 +297,8 @@ bool account_has_all(const struct account *account)
 static void free_account(struct account *account)
 {
 	finish_all(account);
+	account_forget_changes(account);
+	checkpoint_image_fini(&account->taken);
 	key_queues_fini(&account->keys);
 	buffer_fini(&account->lessees);
 	list_remove(&account->place);

@@ -29,6 +29,7 @@
 #include "core/base/list.h"
 #include "streams/records/criteria.h"
 #include "streams/ledger/absent_readers.h"
+#include "streams/ledger/checkpoint_patch.h"
 #include "streams/ledger/group_delay.h"
 #include "streams/ledger/group_mode.h"
 #include "streams/ledger/key_queues.h"
@@ -62,6 +63,7 @@ struct open_record {
 	uint8_t shared;         /* of `attempts`, as in work/attempt_rule.h; only a checkpoint stores it */
 	uint8_t head_size;      /* after account_drop_copy: the part of `size` that precedes the content */
 	uint32_t size;          /* of `encoded`, also after account_drop_copy; 0: the record is not loaded */
+	uint32_t change;        /* its place in account.changes, from 1; 0: none */
 	struct key_queue *key_queue; /* NULL: the group has no order, or the record is not loaded */
 	struct list key_place;
 	uint64_t member;        /* held: the key of its member */
@@ -75,6 +77,18 @@ struct open_record {
 	struct bytes encoded;   /* as in a batch; empty: it has to be read from the disk */
 	void *loaded;           /* holds `encoded` if it is large, or after account_load */
 	uint8_t own[];          /* holds `encoded` otherwise */
+};
+
+struct record_change {
+	uint64_t offset;
+	struct open_record *record; /* NULL: it is finished */
+};
+
+/* The records that may have changed since account_forget_changes. Until its first call, that is all of them. */
+struct record_changes {
+	uint64_t from; /* all from this offset on, */
+	struct record_change *change; /* and these, in no order */
+	size_t count, capacity;
 };
 
 enum presence {
@@ -105,6 +119,8 @@ struct account {
 	struct group_delay_timer delay;
 	size_t blocked; /* open records with BLOCK_ACTIVE */
 	struct list open; /* struct open_record, by offset */
+	struct checkpoint_image taken; /* in a replicated stream: the last checkpoint, which may still be in flight */
+	struct record_changes changes; /* since then */
 	size_t open_count;
 	size_t open_bytes; /* the sum of their sizes */
 	size_t inline_bytes, loaded_bytes; /* of these: the copies in `own`, and in `loaded` */
@@ -204,6 +220,11 @@ void account_delay(struct account *account, struct open_record *record, msec due
 void account_end_delay(struct account *account, struct open_record *record); /* it need not be waiting */
 /* Returns the waiting record that is due first, and its time. Without any: NULL and MSEC_NEVER. */
 struct open_record *account_next_due(const struct account *account, msec *due);
+
+/* Call it with each change of what a checkpoint stores of a record. The functions above do that themselves. */
+void account_note_change(struct account *account, struct open_record *record);
+void account_note_changes_from(struct account *account, uint64_t offset); /* any record from there on may have changed */
+void account_forget_changes(struct account *account);
 
 /* Adds the records that the account is done with, including those that its filter left out. */
 void account_add_done(const struct account *account, struct ranges *set);

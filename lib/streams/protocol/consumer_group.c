@@ -12,6 +12,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/wire/limits.h"
+#include "streams/protocol/leader.h"
 
 #define AHEAD_BYTES (1u * MIB) /* without retention: a group's lag at which backpressure starts */
 #define RECLAIM_WITHIN 2000    /* msec after a restart in which members can claim the records that they held */
@@ -477,4 +478,5 @@ void crews_check(const struct producer *producer)
 		check_crew(crew_of(node));
 	}
 	ASSERT(length_of(&producer->absent) == producer->absent_count);
+	leader_check_changes(producer);
 }

@@ -256,6 +256,7 @@ static void hold(struct subscription *worker, msec now, struct assignment *assig
 	buffer_append(&assignment->records, record->encoded);
 	list_move(&worker->held, &record->queue);
 	account_end_delay(worker->account, record);
+	account_note_change(worker->account, record);
 	record->is_held = true;
 	record->assigned_at = now;
 	record->member = worker->key;
@@ -359,6 +360,7 @@ static void reassign_held(struct subscription *worker, msec now, struct outbox *
 			continue;
 		if (record->encoded.size == 0 && record->offset < producer_first(worker->producer))
 			continue; /* crew_make_ready counts it as lost */
+		account_note_change(worker->account, record);
 		record->is_suspect = false; /* the member has survived */
 		if (assignment.count > 0 && !fits(worker, &assignment, record))
 			send_given(worker, now, &assignment, out);
@@ -621,6 +623,7 @@ static struct open_record *find_held(const struct subscription *worker, uint64_t
 static void release(struct subscription *worker, struct open_record *record)
 {
 	list_remove(&record->queue);
+	account_note_change(worker->account, record);
 	record->is_held = false;
 	if (worker->permit.state == PERMIT_DEFERRED)
 		permit_release(worker);
@@ -648,8 +651,10 @@ void crew_note_status(struct subscription *worker, const struct stream_message *
 {
 	struct open_record *record = find_held(worker, status->sequence);
 
-	if (record != NULL)
-		record->status = (uint8_t)status->status;
+	if (record == NULL)
+		return;
+	account_note_change(worker->account, record);
+	record->status = (uint8_t)status->status;
 }
 
 /* A rejection blames the record, not the member. */

@@ -91,9 +91,12 @@ static void release_records(struct crew *crew)
 
 static uint64_t fixed_size(const struct crew *crew)
 {
-	return GROUP_SIZE + crew->commit.encoded.capacity + crew->commit.failed.capacity * sizeof *crew->commit.failed.record +
-		crew->commit.errors.capacity + crew->commit.receipts.capacity + crew_leases_memory(crew) +
-		criteria_memory(crew->account->criteria) + crew_stage_memory(crew);
+	const struct crew_commit *commit = &crew->commit;
+
+	return GROUP_SIZE + checkpoint_image_memory(&crew->account->taken) + commit->encoded.capacity +
+		crew->account->changes.capacity * sizeof(struct record_change) +
+		commit->failed.capacity * sizeof *commit->failed.record + commit->errors.capacity + commit->receipts.capacity +
+		crew_leases_memory(crew) + criteria_memory(crew->account->criteria) + crew_stage_memory(crew);
 }
 
 void crew_memory_settle(struct crew *crew)

@@ -162,6 +162,10 @@ static void drop_deleted(struct account *group, uint64_t first)
 
 void leader_set_capabilities(struct producer *producer, uint64_t skills)
 {
+	if (skills == producer->storable)
+		return;
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		account_note_changes_from(crew->account, 0); /* they decide what is stored of a record */
 	producer->storable = skills;
 }
 
@@ -210,6 +214,8 @@ void leader_trim(struct producer *producer, msec now, uint64_t first, struct out
 	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
 		pass_finished(crew, first);
 		drop_deleted(crew->account, first);
+		if (checkpoint_records_below(&crew->commit.failed, first) > 0)
+			account_note_changes_from(crew->account, 0);
 		crew->account->lost += checkpoint_records_expire(&crew->commit.failed, first);
 		crew->account->failed = crew->commit.failed.count;
 	}

@@ -13,6 +13,7 @@
 #define STREAMS_LEADER_H
 
 #include "core/base/memory_account.h"
+#include "streams/ledger/checkpoint_patch.h"
 #include "streams/ledger/group_operation.h"
 #include "streams/ledger/stream_lease.h"
 #include "streams/protocol/streams.h"
@@ -58,8 +59,10 @@ void leader_report_damage(struct producer *producer, msec now, struct range lost
  * Returns false if it is malformed; the group then starts again at the oldest record.
  */
 bool leader_on_checkpoint(struct producer *producer, msec now, const struct stored_group *group, struct outbox *out);
+/* Reports a committed version without its checkpoint. Returns false, and does nothing, unless this producer made it. */
+bool leader_on_version(struct producer *producer, msec now, const struct stored_group *group, struct outbox *out);
 
-/* put: proposes a checkpoint that replaces the version `expected`. It must not call the producer. */
+/* put: proposes a checkpoint, or a patch, that replaces the version `expected`. It must not call the producer. */
 typedef void checkpoint_sink(void *self, const struct stored_group *group, uint64_t expected);
 /* Proposes the checkpoints that are due. Call it in every turn, and at the time that it returns. */
 msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink *put, void *self, struct outbox *out);
@@ -91,6 +94,7 @@ typedef void stage_sink(void *self, uint64_t request, const struct stage_answer 
 msec leader_serve_stages(struct producer *producer, msec now, stage_sink *send, void *self); /* as leader_serve_leases */
 
 bool leader_is_busy(const struct producer *producer); /* records are in flight, or acknowledgements are not committed */
+void leader_check_changes(const struct producer *producer); /* asserts that none has escaped account_note_change */
 
 /* At a consumer: ends its subscription to the leader, and starts another. Returns false if none was running. */
 bool consumer_resubscribe(struct consumer *consumer, msec now, struct outbox *out);

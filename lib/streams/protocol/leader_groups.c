@@ -4,9 +4,15 @@
  * A group has at most one checkpoint in flight. Each one reserves the offsets up to a horizon, and only reserved records are
  * delivered. The next leader therefore marks the records below the horizon as redelivered, and not the whole backlog. The
  * reservation grows with the group's speed, and is renewed when half of it is used.
+ *
+ * Only the records that the account notes as changed are compared with the last checkpoint. After the end of the upgrade, a
+ * checkpoint that leaves most records unchanged is proposed as a patch. One that has to be resent is proposed whole.
  */
 #include "streams/protocol/leader.h"
 
+#include <stdlib.h>
+
+#include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "streams/protocol/streams_internal.h"
 
@@ -80,12 +86,15 @@ static struct checkpoint_record stored_form(const struct crew *crew, const struc
 	return stored;
 }
 
-void crew_list_records(const struct crew *crew, struct checkpoint_records *out)
+static void list_records_from(const struct crew *crew, uint64_t offset, struct checkpoint_records *out)
 {
 	const struct checkpoint_records *failed = &crew->commit.failed;
-	size_t at = 0;
+	struct list *open = &crew->account->open, *node = offset > 0 ? open : open->next;
+	size_t at = checkpoint_records_below(failed, offset);
 
-	LIST_EACH (node, &crew->account->open) {
+	while (node->prev != open && open_record_of(node->prev)->offset >= offset)
+		node = node->prev;
+	for (; node != open; node = node->next) {
 		const struct open_record *record = open_record_of(node);
 
 		while (at < failed->count && failed->record[at].offset < record->offset)
@@ -96,10 +105,72 @@ void crew_list_records(const struct crew *crew, struct checkpoint_records *out)
 		checkpoint_records_add(out, failed->record[at++]);
 }
 
-/* errors: NULL, or it gets the texts of the records that are still failed. */
-static void encode(const struct crew *crew, struct buffer *out, struct buffer *errors)
+void crew_list_records(const struct crew *crew, struct checkpoint_records *out)
+{
+	list_records_from(crew, 0, out);
+}
+
+static int compare_changes(const void *a, const void *b)
+{
+	uint64_t first = ((const struct record_change *)a)->offset, second = ((const struct record_change *)b)->offset;
+
+	return (first > second) - (first < second);
+}
+
+/* Lists the offsets at which a record may have changed, and the records that they have now. */
+static void list_changes(const struct crew *crew, struct ranges *examined, struct checkpoint_records *out)
+{
+	const struct record_changes *changes = &crew->account->changes;
+	struct record_change *sorted = memory_copy(changes->change, changes->count * sizeof *sorted);
+
+	if (changes->count > 1)
+		qsort(sorted, changes->count, sizeof *sorted, compare_changes);
+	for (size_t i = 0; i < changes->count && sorted[i].offset < changes->from; i++) {
+		const struct checkpoint_record *failed = checkpoint_records_find(&crew->commit.failed, sorted[i].offset);
+
+		ranges_add(examined, sorted[i].offset, sorted[i].offset + 1);
+		if (sorted[i].record != NULL)
+			checkpoint_records_add(out, stored_form(crew, sorted[i].record));
+		else if (failed != NULL)
+			checkpoint_records_add(out, *failed);
+	}
+	memory_free(sorted);
+	ranges_add(examined, changes->from, UINT64_MAX);
+	list_records_from(crew, changes->from, out);
+}
+
+static void check_changes(const struct crew *crew)
+{
+	const struct record_changes *changes = &crew->account->changes;
+	const struct checkpoint_records *taken = &crew->account->taken.records, *failed = &crew->commit.failed;
+	size_t count = checkpoint_records_below(failed, changes->from);
+
+	LIST_EACH_OF (const struct open_record, record, place, &crew->account->open) {
+		if (record->offset >= changes->from)
+			break;
+		const struct checkpoint_record stored = stored_form(crew, record);
+		const struct checkpoint_record *earlier = checkpoint_records_find(taken, record->offset);
+
+		ASSERT(earlier != NULL && (record->change != 0 || checkpoint_record_equal(earlier, &stored)));
+		count++;
+	}
+	for (size_t i = 0; i < changes->count; i++)
+		count += changes->change[i].record == NULL && changes->change[i].offset < changes->from &&
+			checkpoint_records_find(failed, changes->change[i].offset) == NULL;
+	ASSERT(count == checkpoint_records_below(taken, changes->from));
+}
+
+void leader_check_changes(const struct producer *producer)
+{
+	for (const struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		check_changes(crew);
+}
+
+/* Returns the patch from the last checkpoint taken. It borrows from the group. */
+static struct checkpoint_patch find_patch(const struct crew *crew)
 {
 	const struct account *account = crew->account;
+	struct ranges examined = {};
 	struct group_checkpoint checkpoint = {.label = bytes_of_text(account->label != NULL ? account->label : ""),
 		.criteria = criteria_bytes(account->criteria),
 		.errors = buffer_bytes(&crew->commit.errors),
@@ -117,17 +188,37 @@ static void encode(const struct crew *crew, struct buffer *out, struct buffer *e
 		.epoch = account->epoch,
 		.members = crew_member_count(crew)};
 
-	crew_list_records(crew, &checkpoint.records);
-	if (errors != NULL)
-		checkpoint_select_errors(&checkpoint, errors);
-	checkpoint_encode(&checkpoint, out);
+	list_changes(crew, &examined, &checkpoint.records);
+	struct checkpoint_patch patch = checkpoint_patch_find(&crew->account->taken, &checkpoint, &examined);
+
 	checkpoint_records_fini(&checkpoint.records);
+	ranges_fini(&examined);
+	return patch;
+}
+
+/* Applies the patch to the image, and encodes whichever of them is to be proposed. */
+static void encode(struct crew *crew, const struct checkpoint_patch *patch)
+{
+	struct crew_commit *commit = &crew->commit;
+	struct group_checkpoint whole = patch->later;
+	bool is_patch = crew->producer->storable & SKILL_V0_9 && crew->stage == NULL &&
+		crew->account->taken.records.count > 2 * (patch->later.records.count + patch->removed.count) &&
+		checkpoint_patch_fits(patch, &crew->account->taken);
+
+	checkpoint_patch_apply(patch, &crew->account->taken);
+	whole.records = crew->account->taken.records;
+	whole.errors = buffer_bytes(&crew->account->taken.errors);
+	if (is_patch)
+		checkpoint_patch_encode(patch, &commit->encoded);
+	else
+		checkpoint_encode(&whole, &commit->encoded);
 }
 
 static void confirm(struct crew *crew, msec now, struct outbox *out)
 {
 	struct crew_commit *commit = &crew->commit;
 
+	buffer_fini(&commit->encoded);
 	if (commit->version != commit->next_version)
 		commit->proven_at = commit->encoded_at;
 	commit->lessees = commit->next_lessees;
@@ -166,7 +257,6 @@ static bool is_awaited(const struct crew_commit *commit)
 static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 {
 	struct crew_commit *commit = &crew->commit;
-	struct buffer previous = commit->encoded, errors = {0};
 	bool needs_proof = is_awaited(commit);
 	bool renews_leases = crew_is_ordered(crew) && crew->workers > 0 && now - commit->proven_at >= MEMBER_LEASE_RENEW_EVERY;
 
@@ -182,15 +272,19 @@ static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 	commit->members = crew_attendance(crew);
 	commit->has_new_members = false;
 	commit->encoded_at = commit->due = now;
-	commit->encoded = (struct buffer){0};
-	encode(crew, &commit->encoded, &errors);
+	struct checkpoint_patch patch = find_patch(crew);
+	bool is_needed = renews_leases || needs_proof || !checkpoint_patch_is_empty(&patch, &crew->account->taken);
+
+	if (is_needed)
+		encode(crew, &patch);
+	checkpoint_patch_fini(&patch);
+	account_forget_changes(crew->account);
 	buffer_fini(&commit->errors);
-	commit->errors = errors;
-	if (!renews_leases && !needs_proof && bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
-		confirm(crew, now, out);
-	else
+	buffer_append(&commit->errors, buffer_bytes(&crew->account->taken.errors));
+	if (is_needed)
 		commit->next_version = rng_next(&crew->producer->streams->keys) >> 1 | 1;
-	buffer_fini(&previous);
+	else
+		confirm(crew, now, out);
 	crew_memory_settle(crew);
 }
 
@@ -206,6 +300,22 @@ static bool needs_checkpoint(const struct crew *crew, msec now)
 	return now >= commit->due || commit->has_new_members || commit->members != crew_attendance(crew) ||
 		is_awaited(commit) ||
 		(crew->workers > 0 && crew->account->cursor > commit->cursor + (commit->horizon - commit->cursor) / 2);
+}
+
+static void propose(struct crew *crew, checkpoint_sink *put, void *self)
+{
+	struct crew_commit *commit = &crew->commit;
+	bool is_resent = commit->due != commit->encoded_at;
+	struct buffer whole = {};
+
+	if (is_resent && checkpoint_is_patch(buffer_bytes(&commit->encoded)) &&
+		checkpoint_image_encode(&crew->account->taken, &whole)) {
+		buffer_fini(&commit->encoded);
+		commit->encoded = whole;
+		crew_memory_settle(crew);
+	}
+	put(self, &(struct stored_group){crew->account->name, commit->next_version, buffer_bytes(&commit->encoded)},
+		commit->version);
 }
 
 msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink *put, void *self, struct outbox *out)
@@ -224,10 +334,7 @@ msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink
 		while (!is_in_flight(crew) && needs_checkpoint(crew, now))
 			take_checkpoint(crew, now, out);
 		if (is_in_flight(crew) && now >= commit->due) {
-			put(self,
-				&(struct stored_group){crew->account->name, commit->next_version,
-					buffer_bytes(&commit->encoded)},
-				commit->version);
+			propose(crew, put, self);
 			commit->due = now + RESEND_AFTER;
 		}
 		due = msec_min(due, commit->due);
@@ -237,16 +344,14 @@ msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink
 
 static bool has_uncommitted_changes(const struct crew *crew)
 {
-	struct buffer encoded = {0};
-
 	if (is_in_flight(crew) || crew->commit.members != crew_attendance(crew) || is_awaited(&crew->commit))
 		return true;
 	if (crew_attendance(crew) == 0)
 		return crew->commit.due != MSEC_NEVER;
-	encode(crew, &encoded, NULL);
-	bool differs = !bytes_equal(buffer_bytes(&encoded), buffer_bytes(&crew->commit.encoded));
+	struct checkpoint_patch patch = find_patch(crew);
+	bool differs = !checkpoint_patch_is_empty(&patch, &crew->account->taken);
 
-	buffer_fini(&encoded);
+	checkpoint_patch_fini(&patch);
 	return differs;
 }
 
@@ -344,17 +449,24 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	return crew;
 }
 
+bool leader_on_version(struct producer *producer, msec now, const struct stored_group *group, struct outbox *out)
+{
+	struct crew *crew = crew_find(producer, &group->name);
+
+	if (crew == NULL || (group->version != crew->commit.version && group->version != crew->commit.next_version))
+		return false;
+	if (group->version != crew->commit.version)
+		confirm(crew, now, out);
+	return true;
+}
+
 bool leader_on_checkpoint(struct producer *producer, msec now, const struct stored_group *group, struct outbox *out)
 {
 	struct group_checkpoint checkpoint = {.cursor = producer_first(producer), .exposed = producer->next};
 	struct crew *crew = crew_find(producer, &group->name);
 
-	if (crew != NULL && group->version == crew->commit.version)
+	if (leader_on_version(producer, now, group, out))
 		return true;
-	if (crew != NULL && group->version == crew->commit.next_version) {
-		confirm(crew, now, out);
-		return true;
-	}
 	(void)producer_change_group(producer->streams, now, producer,
 		&(struct group_change){.name = group->name, .deletes = true}, out);
 	if (group->version == 0)

@@ -73,6 +73,7 @@ static void activate(struct crew *crew, msec now)
 
 static struct record_lease *begin_lease(struct crew *crew, uint64_t holder, struct open_record *record)
 {
+	account_note_change(crew->account, record);
 	record->is_held = record->is_leased = true;
 	record->member = holder;
 	record->holder = 0;
@@ -85,6 +86,7 @@ static struct open_record *end_lease(struct crew *crew, struct record_lease *lea
 {
 	struct open_record *record = lease->record;
 
+	account_note_change(crew->account, record);
 	record->is_held = record->is_leased = false;
 	crew->held--;
 	lease_table_remove(&crew->callers.leases, lease);
@@ -129,6 +131,7 @@ static void release_lease(struct crew *crew, msec now, struct record_lease *leas
 /* H8. Holders of one identity differ only in their ttl, which is in the lowest bits. */
 static void renew_lease(struct crew *crew, msec now, struct record_lease *lease, uint64_t holder)
 {
+	account_note_change(crew->account, lease->record);
 	if (stream_holder_ttl(holder) > 0)
 		lease->record->member = u64_max(lease->record->member, holder);
 	lease_table_start(&crew->callers.leases, now, lease);

@@ -203,6 +203,7 @@ bool leader_operate(struct producer *producer, msec now, uint64_t request, const
 	pending.ticket = crew_note_edit(crew);
 	if (operation->kind != OPERATION_INSPECT &&
 		!group_receipts_find(buffer_bytes(&commit->receipts), request, operation->after, &pending.result)) {
+		account_note_changes_from(crew->account, 0); /* also of commit.failed */
 		pending.result = perform(crew, now, operation, out);
 		pending.target = operation->kind == OPERATION_REWIND ? operation->offset : UINT64_MAX;
 		if (pending.result.verdict == OPERATION_DONE)

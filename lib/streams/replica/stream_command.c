@@ -46,6 +46,7 @@ static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_APPEND_STAGED] = ID | EXPECTED | VERSION | EXPECTED_HISTORY | MARK | BATCH,
 	[STREAM_APPEND_ONCE] = ID | OFFSET | CONFIRMED | BATCH | IDS | OMITTED,
 	[STREAM_AGE_IDS] = TERM | OFFSET | EXPECTED | VERSION,
+	[STREAM_PATCH_GROUP] = ID | TERM | EXPECTED | VERSION | BYTES,
 };
 
 static size_t item_count(unsigned set)
@@ -173,9 +174,14 @@ void stream_command_add_ids(struct stream_command *append, struct bytes ids, str
 	append->batch.count -= omitted;
 }
 
+bool stream_command_changes_group(const struct stream_command *command)
+{
+	return command->kind == STREAM_PUT_GROUP || command->kind == STREAM_PATCH_GROUP;
+}
+
 bool stream_command_may_delete(const struct stream_command *command)
 {
-	return command->kind == STREAM_TRIM || command->kind == STREAM_EXPIRE || command->kind == STREAM_PUT_GROUP;
+	return command->kind == STREAM_TRIM || command->kind == STREAM_EXPIRE || stream_command_changes_group(command);
 }
 
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
@@ -189,7 +195,7 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 	if (stream_command_decode(encoded, &command) != OK)
 		return 0;
 	if (command.kind == STREAM_RESTORE_FORMS || command.kind == STREAM_APPEND_STAGED ||
-		command.kind == STREAM_APPEND_ONCE || command.kind == STREAM_AGE_IDS)
+		command.kind == STREAM_APPEND_ONCE || command.kind == STREAM_AGE_IDS || command.kind == STREAM_PATCH_GROUP)
 		return SKILL_V0_9;
 	if (command.kind == STREAM_RESTORE_ITEMS)
 		return stream_state_items_needs(command.bytes);

@@ -77,10 +77,15 @@ enum stream_command_kind {
 	 */
 	STREAM_APPEND_ONCE,
 	/* term. expected: the clock of the ids. offset: msec since it got that value. version: the window. Needs SKILL_V0_9. */
-	STREAM_AGE_IDS
+	STREAM_AGE_IDS,
+	/*
+	 * As PUT_GROUP, for a group that exists with exactly the version `expected`. bytes: as in ledger/checkpoint_patch.h.
+	 * Rejected if the stored checkpoint is malformed, or the result could be too large. Needs SKILL_V0_9.
+	 */
+	STREAM_PATCH_GROUP
 };
 
-#define STREAM_COMMAND_LAST STREAM_AGE_IDS
+#define STREAM_COMMAND_LAST STREAM_PATCH_GROUP
 
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */
 struct stream_command {
@@ -123,6 +128,7 @@ bool stream_command_has_compressed(const struct stream_command *command);
 bool stream_command_is_append(const struct stream_command *command);
 /* Makes an APPEND with a plain batch an APPEND_ONCE, which borrows the bytes. The batch may then point into `room`. */
 void stream_command_add_ids(struct stream_command *append, struct bytes ids, struct bytes known, struct buffer *room);
+bool stream_command_changes_group(const struct stream_command *command);
 bool stream_command_may_delete(const struct stream_command *command); /* records */
 /* As `needs` of state/state.h. */
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded);

@@ -247,7 +247,7 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 		serve_in_term(replica, 0);
 	if (result.added > 0)
 		add_to_backlog(replica, &command, (struct range){result.next - result.added, result.next});
-	if (replica->served_term != 0 && command.kind == STREAM_PUT_GROUP)
+	if (replica->served_term != 0 && stream_command_changes_group(&command))
 		stream_replica_emit(replica, (struct stream_event){.kind = STREAM_EVENT_GROUP, .bytes = blob_copy(encoded)});
 	if (replica->served_term != 0 && stream_command_may_delete(&command))
 		stream_replica_emit(replica,

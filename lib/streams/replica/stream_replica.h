@@ -50,7 +50,7 @@ enum stream_event_kind {
 	STREAM_EVENT_LEAD, /* term: the replica may serve the group's present state. The next three report its changes */
 	STREAM_EVENT_BATCH, /* bytes: a page */
 	STREAM_EVENT_TRIM, /* range: the retained offsets */
-	STREAM_EVENT_GROUP, /* bytes: a STREAM_PUT_GROUP that was applied */
+	STREAM_EVENT_GROUP, /* bytes: a STREAM_PUT_GROUP or STREAM_PATCH_GROUP that was applied */
 	STREAM_EVENT_FOLLOW, /* it may no longer serve */
 	STREAM_EVENT_PAGE, /* bytes: a page that starts at the offset of a read */
 	STREAM_EVENT_LOST, /* range: starts at the offset of a read; no voter has these records */

@@ -133,7 +133,7 @@ static void put_info(const struct stream_state *state, struct buffer *answer)
 
 static void put_group(const struct stream_state *state, const struct stream_query *query, struct buffer *answer)
 {
-	const struct known_group *group = id_table_get(&state->groups, &query->id);
+	struct known_group *group = id_table_get(&state->groups, &query->id);
 
 	if (query->kind == STREAM_QUERY_NEXT_GROUP) {
 		size_t next = id_table_lower(&state->groups, &query->id) + (group != NULL);
@@ -293,8 +293,11 @@ uint64_t stream_state_memory(const struct state *state)
 	size_t slots = self->publishers.capacity + self->groups.capacity + self->marks.capacity;
 	size_t summary = self->summary.runs * sizeof(struct stream_run) +
 		self->summary.extents.capacity * sizeof(struct stream_extent);
+	size_t images = 0;
 
-	return sizeof *self + summary + self->publishers.count * sizeof(struct known_publisher) +
+	TABLE_EACH (const struct known_group, group, &self->groups)
+		images += checkpoint_image_memory(&group->image);
+	return sizeof *self + summary + images + self->publishers.count * sizeof(struct known_publisher) +
 		self->groups.count * sizeof(struct known_group) + slots * sizeof *self->groups.slot +
 		stream_ids_memory(&self->ids);
 }
@@ -321,6 +324,15 @@ bool stream_state_group_at(const struct state *state, size_t n, struct stream_ch
 	if (n < groups->count)
 		*out = stream_state_checkpoint_of(groups->slot[n].value);
 	return n < groups->count;
+}
+
+bool stream_state_find_group(const struct state *state, const struct id *name, struct stream_checkpoint *out)
+{
+	struct known_group *group = id_table_get(&self_of(state)->groups, name);
+
+	if (group)
+		*out = stream_state_checkpoint_of(group);
+	return group != NULL;
 }
 
 uint64_t stream_state_floor(const struct state *state)

@@ -45,13 +45,14 @@ struct stream_gate {
 
 struct state stream_state_new(void);
 
-uint64_t stream_state_memory(const struct state *state); /* bytes, without the checkpoints and marks, which are blobs */
+uint64_t stream_state_memory(const struct state *state); /* bytes, without the blobs of checkpoints and marks */
 size_t stream_state_mark_count(const struct state *state);
 struct form_span stream_state_forms(const struct state *state);
 /* The results are borrowed until the next command. */
 const struct stream_summary *stream_state_summary(const struct state *state);
 const struct stream_ids *stream_state_ids(const struct state *state);
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */
+bool stream_state_find_group(const struct state *state, const struct id *name, struct stream_checkpoint *out);
 
 /*
  * The first offset that `deletes_finished` retains; the first retained one without that retention. After an edit or a restore,

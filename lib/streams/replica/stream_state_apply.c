@@ -234,7 +234,7 @@ static enum stream_result_kind put_group(struct stream_state *state, const struc
 {
 	const struct stream_checkpoint checkpoint = {command->id, command->version, command->bytes};
 	const struct known_group *stored = id_table_get(&state->groups, &command->id);
-	uint64_t version = stored ? stream_state_checkpoint_of(stored).version : 0;
+	uint64_t version = stored ? stored->version : 0;
 
 	if (command->bytes.size > STREAM_CHECKPOINT_MAX || (command->bytes.size > 0 && command->version == 0))
 		return STREAM_INVALID;
@@ -243,6 +243,20 @@ static enum stream_result_kind put_group(struct stream_state *state, const struc
 	if (!stored && command->bytes.size > 0 && !stream_state_admits_group(state, command))
 		return STREAM_REJECTED;
 	return stream_state_put_group(state, &checkpoint) ? STREAM_APPLIED : STREAM_OVER_LIMIT;
+}
+
+static enum stream_result_kind patch_group(struct stream_state *state, const struct stream_command *command)
+{
+	struct known_group *stored = id_table_get(&state->groups, &command->id);
+	struct checkpoint_patch patch;
+
+	if (command->version == 0 || checkpoint_patch_decode(command->bytes, &patch) != OK)
+		return STREAM_INVALID;
+	bool is_applied = !is_restoring(&state->summary) && stored && stored->version == command->expected &&
+		stream_state_patch_group(stored, &patch, command->version);
+
+	checkpoint_patch_fini(&patch);
+	return is_applied ? STREAM_APPLIED : STREAM_REJECTED;
 }
 
 static void add_run(struct stream_summary *summary)
@@ -386,6 +400,8 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 		return declare(state, command);
 	case STREAM_PUT_GROUP:
 		return put_group(state, command);
+	case STREAM_PATCH_GROUP:
+		return patch_group(state, command);
 	case STREAM_KEEP:
 		if (state->summary.runs == 0)
 			return STREAM_REJECTED;

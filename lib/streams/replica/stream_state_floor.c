@@ -25,6 +25,17 @@ uint64_t stream_state_floor_of(struct bytes stored, uint64_t first)
 	return u64_max(floor, first);
 }
 
+static uint64_t floor_of_group(struct known_group *group, uint64_t first)
+{
+	const struct checkpoint_records *records = &group->image.records;
+
+	if (group->item)
+		return stream_state_floor_of(stream_state_checkpoint_of(group).bytes, first);
+	size_t at = checkpoint_records_below(records, first);
+
+	return at < records->count ? records->record[at].offset : u64_max(group->image.cursor, first);
+}
+
 uint64_t stream_state_find_floor(struct stream_state *state)
 {
 	const struct stream_summary *summary = &state->summary;
@@ -36,7 +47,7 @@ uint64_t stream_state_find_floor(struct stream_state *state)
 		struct known_group *group = state->groups.slot[i].value;
 
 		if (group->floor == STREAM_FLOOR_UNKNOWN || group->floor < first)
-			group->floor = stream_state_floor_of(stream_state_checkpoint_of(group).bytes, first);
+			group->floor = floor_of_group(group, first);
 		floor = u64_min(floor, group->floor);
 	}
 	return floor;

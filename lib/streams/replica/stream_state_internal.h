@@ -9,8 +9,10 @@
 #ifndef REPLICATED_STREAM_STATE_INTERNAL_H
 #define REPLICATED_STREAM_STATE_INTERNAL_H
 
+#include "core/base/checksum.h"
 #include "core/base/list.h"
 #include "core/base/table.h"
+#include "streams/ledger/checkpoint_patch.h"
 #include "streams/replica/stream_state.h"
 
 enum stream_item_type {
@@ -32,8 +34,13 @@ struct known_publisher {
 
 #define STREAM_FLOOR_UNKNOWN UINT64_MAX
 
+/* A patch decodes the group, and any reader of its bytes encodes it again. Neither changes the replicated state. */
 struct known_group {
-	struct blob *item;
+	struct id name;
+	uint64_t version;
+	struct blob *item; /* NULL: it has the image instead */
+	struct checksum sum; /* of the item */
+	struct checkpoint_image image;
 	uint64_t floor; /* a cache of stream_state_floor.c */
 };
 
@@ -42,9 +49,8 @@ struct stream_state {
 	struct id_table publishers; /* struct known_publisher * */
 	struct list by_use; /* the publishers, least recently used first */
 	struct id_table groups; /* struct known_group * */
-	size_t group_bytes;
 	struct id_table marks; /* struct blob *: the item */
-	struct id digest; /* the XOR of the checksums of all publishers, groups and marks */
+	struct id digest; /* the XOR of the checksums of all publishers and marks */
 	struct id declarer; /* the publisher of the last DECLARE */
 	struct form_span forms;
 	struct stream_ids ids;
@@ -59,7 +65,9 @@ void stream_state_apply(void *self, const struct state_moment *moment, struct by
 void stream_state_put_publisher(struct stream_state *state, const struct known_publisher *publisher);
 /* An empty checkpoint deletes the group. false: a new group would exceed the limits. */
 bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint);
-struct stream_checkpoint stream_state_checkpoint_of(const struct known_group *group);
+/* Returns false, and changes nothing, if the stored checkpoint is malformed or the patch does not fit it. */
+bool stream_state_patch_group(struct known_group *group, const struct checkpoint_patch *patch, uint64_t version);
+struct stream_checkpoint stream_state_checkpoint_of(struct known_group *group); /* borrowed until the next command */
 
 uint64_t stream_state_find_floor(struct stream_state *state); /* see stream_state_floor; it changes only the cache */
 /* Whether the retention allows this PUT_GROUP for a group that does not exist. */

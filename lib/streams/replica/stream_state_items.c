@@ -28,13 +28,16 @@ static struct bytes body_of(struct bytes item)
 	return bytes_of(item.data + 1, item.size - 1);
 }
 
+static void toggle_sum(struct id *digest, struct checksum sum)
+{
+	for (size_t i = 0; i < CHECKSUM_SIZE; i++)
+		digest->byte[i] ^= sum.byte[i];
+}
+
 /* Adds the item to the digest, or removes it. */
 static void toggle(struct stream_state *state, const struct blob *item)
 {
-	struct checksum sum = checksum_of(blob_bytes(item));
-
-	for (size_t i = 0; i < CHECKSUM_SIZE; i++)
-		state->digest.byte[i] ^= sum.byte[i];
+	toggle_sum(&state->digest, checksum_of(blob_bytes(item)));
 }
 
 /* ---- publishers ---- */
@@ -103,23 +106,67 @@ static enum error restore_publisher(struct stream_state *state, struct bytes bod
 
 /* ---- consumer groups ---- */
 
-static void replace_group(struct stream_state *state, const struct id *name, struct blob *item)
+static_assert(CHECKPOINT_IMAGE_MAX <= STREAM_CHECKPOINT_MAX, "a patched group must remain a valid item");
+
+static void release_group(struct known_group *group)
 {
-	struct known_group *old = id_table_remove(&state->groups, name);
+	blob_drop(group->item);
+	checkpoint_image_fini(&group->image);
+}
 
-	if (old) {
-		toggle(state, old->item);
-		state->group_bytes -= blob_size(old->item);
-		blob_drop(old->item);
-		memory_free(old);
-	}
-	if (item) {
-		const struct known_group group = {item, STREAM_FLOOR_UNKNOWN};
+/* item: taken. */
+static void set_item(struct known_group *group, struct blob *item)
+{
+	release_group(group);
+	group->item = item;
+	group->sum = checksum_of(blob_bytes(item));
+}
 
-		toggle(state, item);
-		state->group_bytes += blob_size(item);
-		id_table_put(&state->groups, name, memory_copy(&group, sizeof group));
-	}
+/* item: taken; NULL deletes the group. */
+static void replace_group(struct stream_state *state, const struct stream_checkpoint *checkpoint, struct blob *item)
+{
+	struct known_group *group = id_table_remove(&state->groups, &checkpoint->name);
+
+	if (group)
+		release_group(group);
+	memory_free(group);
+	if (!item)
+		return;
+	group = memory_new(sizeof *group);
+	*group = (struct known_group){checkpoint->name, checkpoint->version, .floor = STREAM_FLOOR_UNKNOWN};
+	set_item(group, item);
+	id_table_put(&state->groups, &checkpoint->name, group);
+}
+
+static struct blob *encode_group(const struct stream_checkpoint *checkpoint)
+{
+	struct buffer item = {0};
+
+	stream_state_encode_group(checkpoint, &item);
+	return blob_from_buffer(&item);
+}
+
+static struct blob *item_of(struct known_group *group)
+{
+	struct buffer encoded = {};
+
+	if (group->item)
+		return group->item;
+	bool is_valid = checkpoint_image_encode(&group->image, &encoded);
+
+	ASSERT(is_valid);
+	set_item(group, encode_group(&(struct stream_checkpoint){group->name, group->version, buffer_bytes(&encoded)}));
+	buffer_fini(&encoded);
+	return group->item;
+}
+
+static size_t size_of_groups(const struct stream_state *state)
+{
+	size_t size = 0;
+
+	TABLE_EACH (struct known_group, group, &state->groups)
+		size += blob_size(item_of(group));
+	return size;
 }
 
 static bool has_slot_for(const struct stream_state *state, const struct id *name)
@@ -136,23 +183,37 @@ void stream_state_encode_group(const struct stream_checkpoint *group, struct buf
 bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint)
 {
 	if (checkpoint->bytes.size == 0) {
-		replace_group(state, &checkpoint->name, NULL);
+		replace_group(state, checkpoint, NULL);
 		return true;
 	}
 	if (!has_slot_for(state, &checkpoint->name) ||
-		(state->group_bytes >= STREAM_CHECKPOINTS_MAX && !id_table_get(&state->groups, &checkpoint->name)))
+		(!id_table_get(&state->groups, &checkpoint->name) && size_of_groups(state) >= STREAM_CHECKPOINTS_MAX))
 		return false;
-	struct buffer item = {0};
-
-	stream_state_encode_group(checkpoint, &item);
-	replace_group(state, &checkpoint->name, blob_from_buffer(&item));
+	replace_group(state, checkpoint, encode_group(checkpoint));
 	return true;
 }
 
-struct stream_checkpoint stream_state_checkpoint_of(const struct known_group *group)
+bool stream_state_patch_group(struct known_group *group, const struct checkpoint_patch *patch, uint64_t version)
+{
+	if (group->item && checkpoint_image_decode(stream_state_checkpoint_of(group).bytes, &group->image) != OK)
+		return false;
+	if (!checkpoint_patch_fits(patch, &group->image)) {
+		if (group->item)
+			checkpoint_image_fini(&group->image);
+		return false;
+	}
+	checkpoint_patch_apply(patch, &group->image);
+	blob_drop(group->item);
+	group->item = NULL;
+	group->version = version;
+	group->floor = STREAM_FLOOR_UNKNOWN;
+	return true;
+}
+
+struct stream_checkpoint stream_state_checkpoint_of(struct known_group *group)
 {
 	struct stream_checkpoint checkpoint;
-	enum error error = stream_checkpoint_decode(body_of(blob_bytes(group->item)), &checkpoint);
+	enum error error = stream_checkpoint_decode(body_of(blob_bytes(item_of(group))), &checkpoint);
 
 	ASSERT(error == OK);
 	return checkpoint;
@@ -164,7 +225,7 @@ static enum error restore_group(struct stream_state *state, struct bytes item)
 
 	if (stream_checkpoint_decode(body_of(item), &checkpoint) != OK || !has_slot_for(state, &checkpoint.name))
 		return ERROR_MALFORMED;
-	replace_group(state, &checkpoint.name, blob_copy(item));
+	replace_group(state, &checkpoint, blob_copy(item));
 	return OK;
 }
 
@@ -377,8 +438,8 @@ static struct frozen_stream *list_items(const struct stream_state *state, const 
 	add_item(items, encode_summary(summary));
 	LIST_EACH (use, &state->by_use)
 		add_item(items, encode_publisher(LIST_OF(use, struct known_publisher, use)));
-	TABLE_EACH (const struct known_group, group, &state->groups)
-		add_item(items, blob_keep(group->item));
+	TABLE_EACH (struct known_group, group, &state->groups)
+		add_item(items, blob_keep(item_of(group)));
 	TABLE_EACH (struct blob, mark, &state->marks)
 		add_item(items, blob_keep(mark));
 	return frozen;
@@ -448,7 +509,7 @@ void stream_state_clear(void *self)
 	struct stream_gate gate = state->gate;
 
 	TABLE_EACH (struct known_group, group, &state->groups)
-		blob_drop(group->item);
+		release_group(group);
 	id_table_free_all(&state->groups);
 	stream_state_clear_marks(state);
 	id_table_fini(&state->marks);
@@ -490,8 +551,14 @@ enum error stream_state_restore(void *self, struct bytes item)
 struct id stream_state_hash(const void *self)
 {
 	const struct stream_state *state = self;
+	struct id digest = state->digest;
+
+	TABLE_EACH (struct known_group, group, &state->groups) {
+		(void)item_of(group);
+		toggle_sum(&digest, group->sum);
+	}
 	struct blob *summary = encode_summary(&state->summary);
-	struct id hash = id_derive(&state->digest, blob_bytes(summary));
+	struct id hash = id_derive(&digest, blob_bytes(summary));
 
 	blob_drop(summary);
 	if (state->forms.form != RECORD_FORM_UNKNOWN) {

@@ -24,7 +24,7 @@ struct stage {
 	size_t record_size;
 	bool is_log_stalled, is_disk_stalled;
 	struct buffer proposed, committed;
-	uint64_t proposed_version, version, commits;
+	uint64_t proposed_version, version, commits, proposed_bytes;
 	struct stream_claim claim; /* the template of claims */
 	struct reply reply[ANSWERS_MAX]; /* by the id of the request */
 	size_t requests;
@@ -47,13 +47,30 @@ static struct blob *records_of(const struct stage *stage, uint64_t first, uint64
 	return blob;
 }
 
+static void apply_patch(struct bytes stored, struct bytes encoded, struct buffer *out)
+{
+	struct checkpoint_image image;
+	struct checkpoint_patch patch;
+
+	assert_int_equal(checkpoint_image_decode(stored, &image), OK);
+	assert_int_equal(checkpoint_patch_decode(encoded, &patch), OK);
+	checkpoint_patch_apply(&patch, &image);
+	assert_true(checkpoint_image_encode(&image, out));
+	checkpoint_patch_fini(&patch);
+	checkpoint_image_fini(&image);
+}
+
 static void take_checkpoint(void *self, const struct stored_group *stored, uint64_t expected)
 {
 	struct stage *stage = self;
 
 	(void)expected;
 	buffer_clear(&stage->proposed);
-	buffer_append(&stage->proposed, stored->checkpoint);
+	stage->proposed_bytes += stored->checkpoint.size;
+	if (checkpoint_is_patch(stored->checkpoint))
+		apply_patch(buffer_bytes(&stage->committed), stored->checkpoint, &stage->proposed);
+	else
+		buffer_append(&stage->proposed, stored->checkpoint);
 	stage->proposed_version = stored->version;
 }
 
@@ -507,6 +524,45 @@ static void a_failed_batch_costs_no_attempt_after_an_election_whatever_the_check
 	assert_int_equal(backlog_of(stage).failed, 4);
 }
 
+/* Returns the number of bytes that are proposed for them. */
+static uint64_t claim_and_acknowledge(struct stage *stage)
+{
+	uint64_t before = stage->proposed_bytes;
+
+	append(stage, 1);
+	assert_int_equal(report(stage, STREAM_LEASE_ACK, expect_claim(claim(stage, 1), stage->written - 1, 1, 0)),
+		STREAM_LEASE_APPLIED);
+	return stage->proposed_bytes - before;
+}
+
+static void waiting_records_are_logged_again_only_before_the_upgrade_or_in_a_resend(void **state)
+{
+	struct stage *stage = *state;
+	struct stream_lease_request failure = {STREAM_LEASE_FAIL, .failure = WORK_FAILURE(3)};
+	uint64_t alone = claim_and_acknowledge(stage);
+
+	for (uint64_t n = 1; n <= 20; n++) {
+		failure.failure.delay = 100000 * (msec)n;
+		append(stage, 50);
+		send_leases(stage, failure, expect_claim(claim(stage, 50), stage->written - 50, 50, 0), 50);
+	}
+	assert_true(claim_and_acknowledge(stage) > 3 * alone);
+	leader_set_capabilities(stage->producer, SKILL_GATE | SKILL_V0_8 | SKILL_V0_9);
+	(void)claim_and_acknowledge(stage);
+	assert_true(claim_and_acknowledge(stage) <= 2 * alone);
+	stage->is_log_stalled = true;
+	append(stage, 1);
+	(void)claim(stage, 1);
+	stage->proposed_bytes = 0;
+	run(stage, 1000);
+	assert_int_equal(stage->proposed_bytes, stage->proposed.size);
+	stage->is_log_stalled = false;
+	run(stage, 0);
+	elect(stage);
+	assert_int_equal(backlog_of(stage).waiting, 1000);
+	assert_int_equal(backlog_of(stage).in_flight, 1);
+}
+
 static void an_extension_survives_an_election_and_a_late_renewal(void **state)
 {
 	struct stage *stage = *state;
@@ -886,6 +942,7 @@ int main(void)
 		TEST(failures_halve_the_batch_and_only_one_lease_is_rejected),
 		TEST(a_record_that_always_expires_fails_alone),
 		TEST(a_failed_batch_costs_no_attempt_after_an_election_whatever_the_checkpoint_can_store),
+		TEST(waiting_records_are_logged_again_only_before_the_upgrade_or_in_a_resend),
 		TEST(an_extension_survives_an_election_and_a_late_renewal),
 		TEST(an_election_restarts_a_lease_which_holds_only_its_key),
 		TEST(leases_end_before_a_new_leader_has_read_their_records),

@@ -76,7 +76,7 @@ struct runtime_nesting {
 
 /* A brief client asks its first named peer before the others, which saves their handshakes if that peer is near. */
 struct head_start {
-	enum { HEAD_START_OVER, HEAD_START_UNUSED, HEAD_START_PROBING, HEAD_START_EXTENDED } phase;
+	enum { HEAD_START_OVER, HEAD_START_UNUSED, HEAD_START_DIALLING, HEAD_START_PROBING, HEAD_START_EXTENDED } phase;
 	msec until;
 	size_t deferred; /* the peers 1 to this number have yet to be asked */
 	struct deferred_ask ask; /* if `deferred` is not 0 */

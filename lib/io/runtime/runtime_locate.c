@@ -20,8 +20,8 @@
 #define MDNS_REDIAL 5000     /* msec between dials of mDNS results while we have no neighbour */
 #define ASK_AT_ONCE 3        /* members that a client queries first; without a reply, twice as many local ones */
 #define OTHERS_AFTER 100     /* msec of head start for the preferred local node */
-#define NEAR_WITHIN 5        /* msec for the first named peer to send a packet, which includes loading GnuTLS */
-#define NEAR_HEAD_START 20   /* further msec for a command to end with that peer alone */
+#define NEAR_WITHIN 5        /* msec for the first named peer to answer our first packet */
+#define NEAR_HEAD_START 45   /* further msec for a command to end with that peer alone */
 #define ASK_MORE_AFTER 500   /* msec between rounds */
 #define ASK_MOST 24          /* members in the last and largest round; at most 45 dials in total */
 #define ASK_REST_AFTER 250   /* msec between batches of the addresses of a large name */
@@ -79,7 +79,7 @@ static void ask_seed(struct runtime *runtime, size_t peer, const struct dial *di
 	struct head_start *start = &runtime->head_start;
 
 	if (start->phase == HEAD_START_UNUSED) {
-		start->phase = HEAD_START_PROBING;
+		start->phase = HEAD_START_DIALLING;
 		start->until = runtime_now(runtime) + NEAR_WITHIN;
 	} else if (start->phase != HEAD_START_OVER) {
 		if (start->deferred == 0)
@@ -90,13 +90,18 @@ static void ask_seed(struct runtime *runtime, size_t peer, const struct dial *di
 	ask_named(runtime, peer, dial, node_ask);
 }
 
+static bool has_just_dialled(const struct runtime *runtime)
+{
+	return runtime->head_start.phase == HEAD_START_DIALLING && runtime_traffic(runtime).packets_sent > 0;
+}
+
 static msec head_start_deadline(const struct runtime *runtime)
 {
 	const struct head_start *start = &runtime->head_start;
 
 	if (start->deferred == 0 || runtime->leaving)
 		return MSEC_NEVER;
-	return node_lookup_only_deferred_is_left(runtime->node, start->ask) ? 0 : start->until;
+	return has_just_dialled(runtime) || node_lookup_only_deferred_is_left(runtime->node, start->ask) ? 0 : start->until;
 }
 
 /* The other peers are asked even after an answer, because the first one may be cut off from them. */
@@ -104,6 +109,10 @@ static void review_head_start(struct runtime *runtime, msec now)
 {
 	struct head_start *start = &runtime->head_start;
 
+	if (has_just_dialled(runtime)) { /* that has loaded GnuTLS, and `now` may be from before */
+		start->phase = HEAD_START_PROBING;
+		start->until = (msec)(uv_hrtime() / 1000000) + NEAR_WITHIN;
+	}
 	if (start->phase == HEAD_START_PROBING && runtime_traffic(runtime).packets_received > 0) {
 		start->phase = HEAD_START_EXTENDED;
 		start->until += NEAR_HEAD_START;

@@ -237,14 +237,16 @@ static void finish_all(struct account *account)
 }
 
 /* Omits kept records. Open records are usually consecutive, so the walk ends as soon as the rest are. Periodic passes over
- * millions of them would leave no time for their delivery. */
-static void add_open(const struct account *account, struct ranges *set)
+ * millions of them would leave no time for their delivery. It may also omit those from `limit` on. */
+static void add_open(const struct account *account, uint64_t limit, struct ranges *set)
 {
 	uint64_t left = account->open_count, kept = account_kept(account);
 
 	LIST_EACH (node, &account->open) {
 		uint64_t offset = open_record_of(node)->offset, end = open_record_of(account->open.prev)->offset + 1;
 
+		if (offset >= limit)
+			return;
 		if (end - offset == left-- && kept == 0) {
 			ranges_add(set, offset, end);
 			return;
@@ -256,32 +258,32 @@ static void add_open(const struct account *account, struct ranges *set)
 	}
 }
 
-static void add_done_from(const struct account *account, uint64_t from, struct ranges *set)
+static void add_done_in(const struct account *account, struct range range, struct ranges *set)
 {
 	struct ranges done = {.range = NULL}, open = {.range = NULL};
 	uint64_t first = account->first;
 
-	add_open(account, &open);
+	add_open(account, range.end, &open);
 	for (size_t i = 0; i < open.count; i++) {
 		ranges_add(&done, first, open.range[i].first);
 		first = open.range[i].end;
 	}
 	ranges_fini(&open);
-	ranges_add(&done, first, account->cursor);
-	ranges_remove(&done, 0, from);
+	ranges_add(&done, first, u64_min(account->cursor, range.end));
+	ranges_remove(&done, 0, range.first);
 	ranges_unite(set, &done);
 	ranges_fini(&done);
 }
 
 void account_add_done(const struct account *account, struct ranges *set)
 {
-	add_done_from(account, 0, set);
+	add_done_in(account, (struct range){0, UINT64_MAX}, set);
 }
 
 /* The same, but only under the account's present filter. */
 static void add_covered(const struct account *account, struct ranges *set)
 {
-	add_done_from(account, account->criteria_from, set);
+	add_done_in(account, (struct range){account->criteria_from, UINT64_MAX}, set);
 }
 
 static uint64_t first_covered(const struct account *account)
@@ -392,17 +394,22 @@ void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offs
 
 /* ---- derived sets ---- */
 
-void ledger_unfinished(const struct ledger *ledger, struct ranges *out)
+static void list_unfinished(const struct ledger *ledger, uint64_t end, struct ranges *out)
 {
 	struct ranges done = {.range = NULL};
 
 	ASSERT(out->count == 0);
 	LIST_EACH (node, &ledger->accounts)
-		account_add_done(account_of(node), &done);
-	ranges_add(out, ledger->first, ledger->next);
+		add_done_in(account_of(node), (struct range){0, end}, &done);
+	ranges_add(out, ledger->first, end);
 	ranges_subtract(out, &ledger->finished);
 	ranges_subtract(out, &done);
 	ranges_fini(&done);
+}
+
+void ledger_unfinished(const struct ledger *ledger, struct ranges *out)
+{
+	list_unfinished(ledger, ledger->next, out);
 }
 
 uint64_t ledger_first_unfinished(const struct ledger *ledger)
@@ -437,8 +444,7 @@ void ledger_expire(struct ledger *ledger, uint64_t first)
 	struct ranges unfinished = {.range = NULL};
 
 	ASSERT(first >= ledger->first && first <= ledger->next);
-	ledger_unfinished(ledger, &unfinished);
-	ranges_remove(&unfinished, first, UINT64_MAX);
+	list_unfinished(ledger, first, &unfinished);
 	remove_copies(ledger, &unfinished);
 	ledger->expired += ranges_size(&unfinished);
 	ranges_fini(&unfinished);
@@ -455,7 +461,7 @@ static void add_backlog(const struct account *group, uint64_t next, struct range
 {
 	struct ranges backlog = {.range = NULL};
 
-	add_open(group, &backlog);
+	add_open(group, UINT64_MAX, &backlog);
 	ranges_add(&backlog, group->cursor, next);
 	ranges_unite(set, &backlog);
 	ranges_fini(&backlog);

@@ -6,7 +6,7 @@
  * reservation grows with the group's speed, and is renewed when half of it is used.
  *
  * Only the records that the account notes as changed are compared with the last checkpoint. After the end of the upgrade, a
- * checkpoint that leaves most records unchanged is proposed as a patch. One that has to be resent is proposed whole.
+ * checkpoint is proposed as a patch if that has fewer items. One that has to be resent is proposed whole.
  */
 #include "streams/protocol/leader.h"
 
@@ -200,15 +200,14 @@ static struct checkpoint_patch find_patch(const struct crew *crew)
 static void encode(struct crew *crew, const struct checkpoint_patch *patch)
 {
 	struct crew_commit *commit = &crew->commit;
+	struct checkpoint_image *taken = &crew->account->taken;
 	struct group_checkpoint whole = patch->later;
-	bool is_patch = crew->producer->storable & SKILL_V0_9 && crew->stage == NULL &&
-		crew->account->taken.records.count > 2 * (patch->later.records.count + patch->removed.count) &&
-		checkpoint_patch_fits(patch, &crew->account->taken);
+	bool may_patch = crew->producer->storable & SKILL_V0_9 && crew->stage == NULL && checkpoint_patch_fits(patch, taken);
 
-	checkpoint_patch_apply(patch, &crew->account->taken);
-	whole.records = crew->account->taken.records;
-	whole.errors = buffer_bytes(&crew->account->taken.errors);
-	if (is_patch)
+	checkpoint_patch_apply(patch, taken);
+	whole.records = taken->records;
+	whole.errors = buffer_bytes(&taken->errors);
+	if (may_patch && patch->later.records.count + patch->removed.count < whole.records.count)
 		checkpoint_patch_encode(patch, &commit->encoded);
 	else
 		checkpoint_encode(&whole, &commit->encoded);

@@ -24,33 +24,28 @@ static uint64_t directory_key(const char *path)
 	return slot_index_key(directory_of(path));
 }
 
-/* Appends a key for each name from which `path` may derive, with `directory` in front of it. */
-static void put_source_keys(struct queue *keys, struct bytes directory, const char *path)
+/* Selects the files whose origin derives from the first `size` bytes of `path`, as opposed to those that have this name. */
+static uint64_t derived_key(const char *path, size_t size)
 {
-	struct buffer names = {0}, source = {0};
+	const char *name = rotated_name_base(path);
 
-	rotated_name_list_sources(path, &names);
-	for (size_t at = 0; at < names.size; at += strlen((const char *)names.data + at) + 1) {
-		buffer_assign(&source, directory);
-		buffer_append(&source, bytes_of_text((const char *)names.data + at));
-		put_key(keys, slot_index_key(buffer_bytes(&source)));
-	}
-	buffer_fini(&source);
-	buffer_fini(&names);
-}
-
-/* Of the files whose origin derives from a name, as opposed to those that have this name. */
-static uint64_t derived_key(uint64_t key)
-{
-	return ~key;
+	return ~directory_key(path) + slot_index_key(bytes_of(name, size - (size_t)(name - path)));
 }
 
 struct queue follower_local_keys(const char *path, const char *neighbour)
 {
+	struct buffer names = {0}, source = {0};
 	struct queue keys = {0};
 
 	put_key(&keys, slot_index_text_key(path));
-	put_source_keys(&keys, directory_of(neighbour), path);
+	rotated_name_list_sources(path, &names);
+	for (size_t at = 0; at < names.size; at += strlen((const char *)names.data + at) + 1) {
+		buffer_assign(&source, directory_of(neighbour));
+		buffer_append(&source, bytes_of_text((const char *)names.data + at));
+		put_key(&keys, slot_index_key(buffer_bytes(&source)));
+	}
+	buffer_fini(&source);
+	buffer_fini(&names);
 	return keys;
 }
 
@@ -73,7 +68,7 @@ struct queue follower_log_keys(const char *log)
 	struct queue keys = {0};
 
 	put_key(&keys, slot_index_text_key(log));
-	put_key(&keys, derived_key(slot_index_text_key(log)));
+	put_key(&keys, derived_key(log, strlen(log)));
 	return keys;
 }
 
@@ -84,10 +79,8 @@ struct queue follower_backup_keys(const char *path)
 
 	put_key(&keys, slot_index_text_key(path));
 	for (const char *at = rotated_name_base(path); *(at += strcspn(at, ".-_ ~")) != '\0'; at++) {
-		uint64_t stem = slot_index_key(bytes_of(path, (size_t)(at - path)));
-
-		put_key(&keys, stem);
-		put_key(&keys, derived_key(stem));
+		put_key(&keys, slot_index_key(bytes_of(path, (size_t)(at - path))));
+		put_key(&keys, derived_key(path, (size_t)(at - path)));
 	}
 	return keys;
 }
@@ -104,12 +97,12 @@ struct queue follower_successor_keys(const char *log, const char *other)
 
 void follower_index_sources(struct slot_index *index, uint64_t scope, const char *path, size_t slot)
 {
-	struct queue keys = {0};
+	struct buffer names = {0};
 
-	put_source_keys(&keys, directory_of(""), path);
-	for (uint64_t key; queue_take(&keys, &key, sizeof key);)
-		slot_index_add(index, scope + key, slot);
-	queue_fini(&keys);
+	rotated_name_list_sources(path, &names);
+	for (size_t at = 0; at < names.size; at += strlen((const char *)names.data + at) + 1)
+		slot_index_add(index, scope + slot_index_text_key((const char *)names.data + at), slot);
+	buffer_fini(&names);
 }
 
 /* ---- followed files ---- */
@@ -124,15 +117,9 @@ static void index_name(struct follower *follower, const struct followed *file, c
 
 static void index_origin(struct follower *follower, const struct followed *file)
 {
-	struct queue keys = {0};
-
-	if (!file->origin)
-		return;
 	index_name(follower, file, file->origin);
-	put_source_keys(&keys, directory_of(file->origin), file->origin);
-	for (uint64_t key; queue_take(&keys, &key, sizeof key);)
-		slot_index_add(&follower->lookup, derived_key(key), file->index);
-	queue_fini(&keys);
+	if (file->origin)
+		follower_index_sources(&follower->lookup, ~directory_key(file->origin), file->origin, file->index);
 }
 
 static void mark_ready(struct follower *follower, const struct followed *file)

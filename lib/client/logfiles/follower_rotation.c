@@ -103,6 +103,19 @@ static int compare_age(const void *a, const void *b)
 	return rotated_name_compare(one->path, other->path);
 }
 
+/* Most scans find the table in order. */
+static void sort_by_age(struct follower *follower)
+{
+	size_t sorted = 1;
+
+	while (sorted < follower->files && compare_age(&follower->file[sorted - 1], &follower->file[sorted]) <= 0)
+		sorted++;
+	if (sorted >= follower->files)
+		return;
+	qsort(follower->file, follower->files, sizeof(struct followed *), compare_age);
+	follower_index_all(follower);
+}
+
 static bool needs_successor(const struct followed *file)
 {
 	if (file->position.offset == 0 && (file->state != FOLLOWED_OPEN || file->facts.size == 0))
@@ -280,9 +293,7 @@ void follower_place_new(const struct directory_scan *scan)
 	for (size_t i = 0; i < follower->files; i++)
 		if (follower->file[i]->state == FOLLOWED_OPEN)
 			detect_truncation(follower, now, follower->file[i]);
-	if (follower->files > 0)
-		qsort(follower->file, follower->files, sizeof(struct followed *), compare_age);
-	follower_index_all(follower);
+	sort_by_age(follower);
 	follower_place_archives(scan);
 	follower_index_unplaced(follower);
 	for (struct followed *old = NULL; (old = follower_next(follower, NULL, old));) {

@@ -304,7 +304,7 @@ static void visit(struct watched_files *files, struct pattern_step step, struct 
  * realpath(3), this works while the target is missing. */
 static size_t resolve_link(const char *path, char target[PATH_MAX])
 {
-	char text[PATH_MAX];
+	__attribute__((uninitialized)) char text[PATH_MAX];
 	size_t directory = 0;
 
 	snprintf(target, PATH_MAX, "%s", path);
@@ -382,7 +382,7 @@ static void list_beside_targets(struct watched_files *files, const struct follow
 
 static void note_link(const char *path, struct queue *links)
 {
-	char target[PATH_MAX];
+	__attribute__((uninitialized)) char target[PATH_MAX];
 	size_t size = resolve_link(path, target);
 
 	if (size == 0)

@@ -301,7 +301,7 @@ void follower_on_write(struct follower *follower, int handle)
 		if (file->handle != handle)
 			continue;
 		if (file->state != FOLLOWED_OPEN || file->has_unread_copy || (file->position.offset == 0 && !file->is_ready))
-			follower_scan_by(follower, 0);
+			follower_scan_by(follower, FOLLOWER_ON_EVENT);
 		if (file->state == FOLLOWED_OPEN)
 			follower_set_ready(follower, file);
 	}
@@ -309,7 +309,7 @@ void follower_on_write(struct follower *follower, int handle)
 
 void follower_on_rename(struct follower *follower)
 {
-	follower_scan_by(follower, 0);
+	follower_scan_by(follower, FOLLOWER_ON_EVENT);
 }
 
 void follower_turn(struct follower *follower, msec now)

@@ -27,6 +27,7 @@
 #define FOLLOWER_SAMPLE FOLLOWER_READ_MIN /* bytes that are compared at each end of the part that was read */
 #define FOLLOWER_WINDOW ((size_t)64 * 1024) /* bytes in one read */
 #define FOLLOWER_SEARCH 200 /* msec until a second scan confirms that a file is gone; a listing can miss a renamed file */
+#define FOLLOWER_ON_EVENT 1 /* as scan_at: due, but only for an event. 0: due for something that a scan or read has found */
 #define FOLLOWER_CREATE_WITHIN 1000000000 /* nanoseconds from the rename of a log to the creation of the next one */
 
 struct file_position {
@@ -78,6 +79,7 @@ struct followed {
 	uint64_t end; /* where the last read without a result began; beyond the position only after a hole */
 	uint64_t archived; /* at offset 0: the time of its newest compressed form */
 	uint64_t scanned_time; /* its time in the listing that found it, and then that of its position at the last scan */
+	uint64_t settled_time; /* its time, if that did not change from before the last scan until its listing; otherwise 0 */
 	uint64_t begun; /* a time at which it already had its first line */
 	uint64_t namesake_size; /* if it grows to this size, it is a log of its own; 0: never */
 	uint64_t listed_scan; /* the last scan that found its name */

@@ -40,13 +40,24 @@ static bool awaits_last_line(const struct followed *old, msec now, const struct 
 		(old->facts.modified <= file->facts.born || old->facts.born > file->facts.born);
 }
 
+/*
+ * An unread file has no position that would reveal a copy and truncation, so it waits for a scan that is due. If only an event
+ * has made that due, an unchanged file need not wait. Otherwise a steady flow of new files would keep all of them unread.
+ */
+static bool awaits_scan(const struct follower *follower, const struct followed *file)
+{
+	if (file->position.offset > 0 || follower->scan_at > FOLLOWER_ON_EVENT)
+		return false;
+	return follower->scan_at == 0 || file->settled_time == 0 || file->settled_time != file->facts.modified;
+}
+
 /* The files of one log are read from the oldest to the newest. NULL: wait for a scan. */
 static struct followed *oldest_ready(const struct follower *follower, msec now, struct followed *file)
 {
 	for (struct followed *other = NULL; (other = follower_next(follower, file->origin, other));)
 		if ((other->is_ready || awaits_last_line(other, now, file)) && precedes(other, file))
 			file = other;
-	return !file->is_ready || (file->position.offset == 0 && follower->scan_at == 0) ? NULL : file;
+	return !file->is_ready || awaits_scan(follower, file) ? NULL : file;
 }
 
 static struct followed *choose_between(struct follower *follower, msec now, size_t from, size_t until)
@@ -238,6 +249,19 @@ static void commit(struct follower *follower, const struct line_reading *reading
 		follower_store_offset(follower, file);
 }
 
+/* If a read has found that the file must await the scan after all, this undoes it. The scan has to see the change itself. */
+static bool leaves_to_scan(const struct follower *follower, struct followed *file, const struct file_facts *before)
+{
+	if (file->facts.size != before->size)
+		file->settled_time = 0;
+	if (!awaits_scan(follower, file))
+		return false;
+	file->facts.size = before->size;
+	file->facts.modified = before->modified;
+	file->settled_time = file->searched = 0;
+	return true;
+}
+
 enum follower_status follower_read(struct follower *follower, msec now, struct follower_limit limit, struct follower_batch *out)
 {
 	struct followed *file = next_ready(follower, now);
@@ -247,8 +271,9 @@ enum follower_status follower_read(struct follower *follower, msec now, struct f
 	if (!file)
 		return FOLLOWER_IDLE;
 	struct line_reading reading = {.file = file, .position = file->position};
+	const struct file_facts before = file->facts;
 	enum read_outcome outcome = read_lines(follower, now, limit, &reading);
-	if (follower_check_error(follower, now, file) || outcome == READ_SEARCHING) {
+	if (follower_check_error(follower, now, file) || leaves_to_scan(follower, file, &before) || outcome == READ_SEARCHING) {
 		blob_drop(reading.batch.records);
 	} else if (outcome == READ_CHANGED) {
 		blob_drop(reading.batch.records);

@@ -202,6 +202,19 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 		follower_store_file(scan->follower, file);
 }
 
+static void match_known(const struct directory_scan *scan, struct followed *file)
+{
+	struct scanned_name *name = file->handle >= 0 ? follower_find_name(scan, &file->facts) : NULL;
+	bool is_unchanged = name && name->listed.facts.modified == file->facts.modified &&
+		name->listed.facts.size == file->facts.size;
+
+	file->changed_at = msec_min(file->changed_at, scan->now);
+	file->has_unread_copy = false;
+	file->settled_time = is_unchanged ? file->facts.modified : 0;
+	if (file->handle >= 0)
+		take_name(scan, file, name);
+}
+
 /* Without content or a time of birth, only the unchanged time of a rotated file shows that its inode was not reused. */
 static bool may_be_reused(const struct followed *file, const struct listed_file *listed)
 {
@@ -431,12 +444,8 @@ size_t follower_scan(struct follower *follower, msec now)
 		.known = follower->known.count};
 
 	list_until_stable(&scan);
-	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
-		file->changed_at = msec_min(file->changed_at, now);
-		file->has_unread_copy = false;
-		if (file->handle >= 0)
-			take_name(&scan, file, follower_find_name(&scan, &file->facts));
-	}
+	for (size_t i = 0; i < follower->files; i++)
+		match_known(&scan, follower->file[i]);
 	for (size_t i = follower->files; i-- > 0;)
 		if (follower->file[i]->state == FOLLOWED_MISSING || follower->file[i]->state == FOLLOWED_GONE)
 			reopen(&scan, follower->file[i]);

@@ -186,6 +186,41 @@ static void the_pause_after_a_slow_scan_starts_at_its_end(void **state)
 	assert_in_range(follower_deadline(scene.follower), scene.now + 1, scene.now + 100);
 }
 
+/* Two scans see the log, and a third is due. The caller's turn reads before that one. */
+static void leave_unread_before_a_scan(void)
+{
+	put(LOG, "1\n");
+	scene.is_spool_full = true;
+	EXPECT("");
+	follower_on_rename(scene.follower);
+	follower_turn(scene.follower, scene.now);
+	follower_on_rename(scene.follower);
+	scene.is_spool_full = false;
+}
+
+static void an_unchanged_log_is_read_although_events_keep_a_scan_due(void **state)
+{
+	(void)state;
+	leave_unread_before_a_scan();
+	assert_string_equal(run_for(1), "1|");
+}
+
+static void a_truncated_unread_log_waits_for_the_scan_that_finds_its_copy(void **state)
+{
+	static const char *const copies[] = {LOG ".1", "/log/old/app.log.1"};
+
+	for (size_t i = 0; i < sizeof copies / sizeof copies[0]; i++) {
+		leave_unread_before_a_scan();
+		copy_file(LOG, copies[i]);
+		resize(0);
+		put(LOG, "2\n")->was_written = false; /* that event is late */
+		assert_string_equal(run_for(1), "");
+		EXPECT("1|2|");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 /* The two files are in different words of the set of ready files. */
 static void busy_logs_take_turns_among_idle_ones(void **state)
 {
@@ -213,6 +248,8 @@ int main(void)
 		TEST(the_backlog_grows_and_ages_while_nothing_is_read),
 		TEST(the_backlog_examines_a_limited_number_of_files_in_turn),
 		TEST(the_pause_after_a_slow_scan_starts_at_its_end),
+		TEST(an_unchanged_log_is_read_although_events_keep_a_scan_due),
+		TEST(a_truncated_unread_log_waits_for_the_scan_that_finds_its_copy),
 		TEST(busy_logs_take_turns_among_idle_ones),
 	};
 

@@ -235,6 +235,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 		produce->publisher.spool.phase == SPOOL_FAILED ? EXIT_IO :
 		produce->session->died_of != 0 ? status_of[PUBLISHER_STOPPED] : produce->status);
 	spool_report_linger(&produce->report, produce->session);
+	compression_thread_close(&produce->compression);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
 	if (aside_flush(&produce->out) == STDIO_OK && produce->settings.replies && produce->out.is_blocked)
@@ -286,6 +287,7 @@ static bool send_batches(struct produce *produce, msec now)
 			most = replies_allow(&produce->replies, publisher->input.records);
 		if (most == 0)
 			return false;
+		record_reader_widen(produce->intake.reader, producer_is_compressing(produce->producer));
 		if (!intake_take(&produce->intake, most, &batch.records, &batch.count)) {
 			publisher_fail(publisher, now, PUBLISHER_BAD_INPUT);
 			return false;
@@ -416,6 +418,7 @@ static void turn(void *self, msec now)
 
 	if (!serve_outputs(produce, now))
 		return;
+	compression_thread_turn(&produce->compression, produce->session->runtime, produce->producer);
 	check_name(produce, now);
 	if (collector_report_destroyed(&produce->hub))
 		publisher_fail(&produce->publisher, now, PUBLISHER_NO_INPUT);
@@ -433,8 +436,8 @@ static void turn(void *self, msec now)
 	else if (produce->publisher.phase == PUBLISHER_FINISHING && produce->intake.is_readable)
 		runtime_again(produce->session->runtime);
 	/* Records just written may have had no consumer, and records just read must be passed on. */
-	if (produce->producer)
-		(void)serve_outputs(produce, now);
+	if (produce->producer && serve_outputs(produce, now))
+		compression_thread_turn(&produce->compression, produce->session->runtime, produce->producer);
 }
 
 static msec deadline(void *self)
@@ -497,7 +500,8 @@ static void open_producer(struct produce *produce)
 		.max_stall = settings_max_stall(settings), .linger = settings_linger(settings), .tries_max = settings->retry,
 		.backoff = settings->backoff,
 		.is_linger_default = settings->linger == LINGER_UNSET, .allows_pauses = settings_allow_pauses(settings),
-		.wants_answers = settings->replies, .needs_consumer = settings->min_consumers > 0, .rate = settings->rate};
+		.wants_answers = settings->replies, .needs_consumer = settings->min_consumers > 0, .rate = settings->rate,
+		.compresses = !settings->no_compress};
 
 	rule_add_tags(&produce->accept, &settings->accept_tags);
 	rule_add_rtt(&produce->accept, settings->max_rtt);

@@ -6,6 +6,7 @@
 
 #include "program/stdio/stats.h"
 #include "cmd/mosaik-produce/collector.h"
+#include "cmd/mosaik-produce/compression_thread.h"
 #include "cmd/mosaik-produce/dead_letters.h"
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
@@ -33,6 +34,7 @@ struct produce {
 	struct journal_spool files;
 	int key_lock;                /* see spool_identity */
 	struct collector hub;
+	struct compression_thread compression;
 	struct replies replies;
 	struct aside out;            /* --replies or --tee */
 	struct dead_letters dead_letters;

@@ -60,7 +60,7 @@ complete -c mosaik-produce -l share -d 'send stdin to the host that uses a new c
 complete -c mosaik-produce -l advertise -x -d 'put this address into the code'
 complete -c mosaik-produce -l require-ticket -r -F -d 'refuse consumers without a ticket signed by this key'
 complete -c mosaik-produce -s R -l replicated -d 'publish to the replicas of mosaik-stream'
-complete -c mosaik-produce -l no-compress -d 'do not compress the records of a replicated stream'
+complete -c mosaik-produce -l no-compress -d 'never compress records'
 complete -c mosaik-produce -l resend -d 'send spooled records that the stream may already have'
 complete -c mosaik-produce -l as -x -d 'publish only records above the mark of this name'
 complete -c mosaik-produce -l id-by -x -d 'skip duplicates by the id in this JSON field'

@@ -56,6 +56,7 @@ void node_unlinked(struct node *node, msec now, enum protocol protocol, link_id 
 MUST_CHECK enum error node_received(struct node *node, msec now, enum protocol protocol, link_id link, struct blob *message);
 void node_sent(struct node *node, msec now, enum protocol protocol, link_id link, size_t bytes);
 void node_set_link_growth(struct node *node, link_id link, size_t bytes);   /* streams_set_growth */
+void node_report_link_load(struct node *node, msec now, link_id link, const struct link_load *load); /* streams_report_load */
 void node_set_rtt(struct node *node, const struct id *peer, uint64_t rtt_us);
 void node_set_relay(struct node *node, const struct id *peer, const struct address *relay);   /* group_peer_relay */
 void node_set_way(struct node *node, const struct id *peer, enum way way);   /* how we reach it; WAY_NONE: we have no connection */
@@ -145,6 +146,7 @@ void node_depart(struct node *node, msec now);
 struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options);
 /* Sends a batch, as producer_write does: the blob is taken, and dropped if nobody is subscribed. */
 void node_write(struct node *node, msec now, struct producer *producer, struct blob *batch, uint64_t count);
+void node_finish_compression(struct node *node, struct producer *producer, const struct compression_job *job);
 void node_end(struct node *node, msec now, struct producer *producer);
 /* The answers to PRODUCER_WANTED and PRODUCER_SOUGHT: producer_supply, producer_sought. */
 void node_supply(struct node *node, msec now, struct producer *producer, struct supply batch);

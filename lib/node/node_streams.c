@@ -37,6 +37,16 @@ void node_write(struct node *node, msec now, struct producer *producer, struct b
 	producer_write(node->streams, now, producer, (struct batch){batch, count}, node_outbox(node, PROTOCOL_STREAMS));
 }
 
+void node_report_link_load(struct node *node, msec now, link_id link, const struct link_load *load)
+{
+	streams_report_load(node->streams, now, link, load);
+}
+
+void node_finish_compression(struct node *node, struct producer *producer, const struct compression_job *job)
+{
+	producer_finish_job(producer, job, node_outbox(node, PROTOCOL_STREAMS));
+}
+
 void node_end(struct node *node, msec now, struct producer *producer)
 {
 	producer_end(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));

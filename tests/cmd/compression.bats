@@ -156,8 +156,3 @@ growth() {
 	backup restore compressed.mosaik --all
 	has_lines 3000
 }
-
-@test "--no-compress needs --replicated" {
-	run -64 mosaik-produce --no-compress orders </dev/null
-	[[ $output == *"--no-compress does not apply without --replicated"* ]]
-}

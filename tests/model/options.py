@@ -35,7 +35,7 @@ EXCUSED = {
               "--replicated": "has other guarantees, which tests/soak/replicated checks",
               "--backoff": "only changes the delays between attempts, which the model does not predict",
               "--resend": "needs --replicated",
-              "--no-compress": "needs --replicated",
+              "--no-compress": "only changes the bytes on a slow link",
               "--as": "needs --replicated",
               "--number-by": "needs --replicated", "--id-by": "needs --replicated",
               "--after-mark": "needs --replicated",

@@ -190,6 +190,15 @@ void links_allow_growth(struct links *links, link_id id)
 		quic_stream_allow_growth(link->stream);
 }
 
+struct links_queue links_send_queue(const struct links *links, link_id id)
+{
+	const struct net_link *link = number_table_get(&links->table, id);
+
+	if (!link || !link->stream)
+		return (struct links_queue){};
+	return (struct links_queue){quic_stream_waiting(link->stream), quic_stream_awaits_credit(link->stream)};
+}
+
 void links_close(struct links *links, link_id id, enum error reason)
 {
 	struct net_link *link = number_table_get(&links->table, id);

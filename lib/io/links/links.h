@@ -146,6 +146,11 @@ void links_consumed(struct links *links, link_id link, size_t bytes);
  * growth is how many bytes beyond LINK_OUTSTANDING_MAX the owner may leave unacknowledged. An unknown link is ignored.
  */
 void links_allow_growth(struct links *links, link_id link);
+struct links_queue {
+	size_t waiting; /* see quic_stream_waiting */
+	bool awaits_credit; /* see quic_stream_awaits_credit */
+};
+struct links_queue links_send_queue(const struct links *links, link_id link); /* zero for an unknown link */
 /* With reason OK, finishes our direction after everything that was sent. Otherwise resets the link with the close code. */
 void links_close(struct links *links, link_id link, enum error reason);
 

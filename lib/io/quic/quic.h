@@ -198,6 +198,8 @@ void quic_stream_allow_growth(struct quic_stream *stream);
  * them in the endpoint's budget until the next call.
  */
 uint64_t quic_stream_update_send_growth(struct quic_stream *stream);
+uint64_t quic_stream_waiting(const struct quic_stream *stream); /* bytes that are not in a packet yet */
+bool quic_stream_awaits_credit(const struct quic_stream *stream); /* bytes wait, and the peer has all that its window allows */
 /* Sends RESET_STREAM and STOP_SENDING. The owner gets no more callbacks about the stream. */
 void quic_stream_reset(struct quic_stream *stream, uint64_t code);
 

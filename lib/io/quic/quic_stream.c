@@ -140,6 +140,17 @@ bool quic_stream_is_busy(const struct quic_stream *stream)
 	return stream->queue.waiting > 0 || stream->queue.flying > 0;
 }
 
+uint64_t quic_stream_waiting(const struct quic_stream *stream)
+{
+	return stream->queue.waiting;
+}
+
+bool quic_stream_awaits_credit(const struct quic_stream *stream)
+{
+	return stream->queue.waiting > 0 && stream->queue.flying == 0 &&
+		ngtcp2_conn_get_max_stream_data_left(stream->connection->conn, stream->id) == 0;
+}
+
 void quic_stream_credit(struct quic_stream *stream, uint64_t bytes)
 {
 	stream->credit += bytes;

@@ -46,6 +46,7 @@
 #include "io/runtime/spin.h"
 #include "io/os/stdio.h"
 #include "core/wire/limits.h"
+#include "core/wire/link_load.h"
 
 #define ROUNDS_A_TURN 8          /* of effects and what follows from them, before the loop polls again */
 #define TURN_TIME_MAX 5          /* msec after which the loop polls, although the node has more work */
@@ -172,6 +173,12 @@ static void on_sent(void *self, enum protocol protocol, link_id link, size_t byt
 	struct runtime *runtime = self;
 
 	runtime->events++;
+	if (protocol == PROTOCOL_STREAMS) {
+		struct links_queue queue = links_send_queue(runtime->links, link);
+
+		node_report_link_load(runtime->node, runtime_now(runtime), link,
+			&(struct link_load){bytes, queue.waiting, queue.awaits_credit});
+	}
 	node_sent(runtime->node, runtime_now(runtime), protocol, link, bytes);
 }
 

@@ -105,6 +105,7 @@ struct record_reader *record_reader_new(enum framing framing, size_t record_max)
 	reader->scan = kinds[framing].scan;
 	reader->record_max = record_max;
 	reader->most = UINT64_MAX;
+	reader->batch_bytes = BATCH_BYTES;
 	if (framing == FRAMING_JSON)
 		reader->text = text_in_new(TEXT_JSON, framing_json_line_max(record_max));
 	if (reader->scan)
@@ -183,6 +184,11 @@ void record_reader_limit(struct record_reader *reader, uint64_t most)
 	reader->most = most;
 }
 
+void record_reader_widen(struct record_reader *reader, bool is_wide)
+{
+	reader->batch_bytes = is_wide ? INPUT_CAPACITY : BATCH_BYTES;
+}
+
 void record_reader_end(struct record_reader *reader)
 {
 	reader->ended = true;
@@ -235,7 +241,7 @@ static struct blob *raw_batch(struct record_reader *reader, uint64_t *count)
 static struct blob *batch_new(const struct record_reader *reader, size_t first_record)
 {
 	size_t here = reader->text ? reader->text_left : reader->end - reader->start;
-	size_t room = here < BATCH_BYTES ? here : BATCH_BYTES;
+	size_t room = here < reader->batch_bytes ? here : reader->batch_bytes;
 	size_t least = framing_head_size(first_record) + first_record;
 
 	room += room / 16 + FRAMING_HEAD_MAX;

@@ -55,6 +55,8 @@ uint8_t *record_reader_space(struct record_reader *reader, size_t *room);
 void record_reader_filled(struct record_reader *reader, size_t size);
 /* From now on a batch has at most this many records, but at least one. */
 void record_reader_limit(struct record_reader *reader, uint64_t most);
+/* From now on, or no longer, a batch takes all the input that is there, because larger batches compress better. */
+void record_reader_widen(struct record_reader *reader, bool is_wide);
 void record_reader_end(struct record_reader *reader);   /* end of input */
 bool record_reader_is_empty(const struct record_reader *reader);   /* everything that was filled in has been returned */
 bool record_reader_is_at_boundary(const struct record_reader *reader);   /* it is empty, and not dropping a long record */

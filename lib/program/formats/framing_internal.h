@@ -43,6 +43,7 @@ struct record_reader {
 	size_t capacity;
 	size_t searched;               /* bytes after start that are known to hold no separator */
 	uint64_t most;                 /* records per batch */
+	size_t batch_bytes;            /* of input per batch, unless one record is larger */
 	bool ended;                    /* no more input */
 	bool whole_done;               /* whole: the one record was returned */
 	struct blob *chunk;            /* raw: input is read straight into it */

@@ -15,7 +15,8 @@
 #include "io/os/log_queue.h"
 #include "program/options/exit.h"
 
-#define TRANSFER_OPTIONS "share advertise bind name timeout wait framing null json end rate quiet verbose ready-fd stats"
+#define TRANSFER_OPTIONS \
+	"share advertise bind name timeout wait framing null json end rate no-compress quiet verbose ready-fd stats"
 #define INPUT_MAX 16384 /* bytes of a code with its line ends and indentation */
 #define ADDRESSES_MAX 8
 #define ANSWER_WITHIN 10000 /* msec for the addresses of a code, unless -w is given */

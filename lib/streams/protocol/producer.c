@@ -280,6 +280,7 @@ void producer_drop(struct producer *producer)
 	number_table_fini(&producer->counts.cut_off);
 	ranges_fini(&producer->counts.damaged_offsets);
 	picking_fini(&producer->picking);
+	compressor_fini(&producer->compressor);
 	buffer_fini(&producer->delivered);
 	crews_fini(producer);
 	succession_fini(&producer->start_succession);

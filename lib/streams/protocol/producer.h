@@ -32,6 +32,7 @@
 struct streams;
 struct producer;
 struct past;
+struct compression_job;
 
 enum slow_policy { SLOW_BLOCK, SLOW_DISCONNECT, SLOW_DROP };
 
@@ -56,6 +57,7 @@ struct producer_options {
 	bool is_leader;                    /* of a replicated stream; see leader.h. It needs `past` */
 	bool requires_groups;              /* see leader_require_groups */
 	bool needs_consumer;               /* the owner writes only while a consumer is connected */
+	bool compresses;                   /* batches that would wait for a link; see records/link_gauge.h */
 	struct rate rate;                  /* for each group, and for each plain consumer that reads a backlog */
 	size_t keep;                       /* bytes of memory with records that stay for those who come later; 0: none do */
 	const struct past *past;     /* what the owner has on a disk, for producer_new; then `keep` is not 0. NULL: nothing */
@@ -129,6 +131,14 @@ void producer_stamp(struct producer *producer, const struct stamp *stamp);
  */
 void producer_write(struct streams *streams, msec now, struct producer *producer, struct batch batch,
 	struct outbox *out);
+
+/*
+ * With options.compresses, the owner must run every job (records/compressor.h), because batches wait for them. A job can arise
+ * whenever the producer sends. The owner finishes it, unless the producer is gone, and frees it. NULL: there is none.
+ */
+struct compression_job *producer_take_job(struct producer *producer);
+void producer_finish_job(struct producer *producer, const struct compression_job *job, struct outbox *out);
+bool producer_is_compressing(const struct producer *producer); /* for some subscriber; larger batches pay then */
 
 /* No more records: END to every subscriber. New subscribers get STARTED and END at once. A second call does nothing. */
 void producer_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out);

@@ -101,6 +101,31 @@ static bool write_to_all(struct producer *producer, msec now, const struct recor
 	return is_delivered;
 }
 
+bool producer_is_compressing(const struct producer *producer)
+{
+	for (size_t i = 0; i < receiver_count(producer); i++)
+		if (receiver_at(producer, i)->outlet.in_flight.bytes > 0 ||
+			!queue_is_empty(&receiver_at(producer, i)->outlet.held))
+			return true;
+	return false;
+}
+
+struct compression_job *producer_take_job(struct producer *producer)
+{
+	return compressor_take_job(&producer->compressor);
+}
+
+void producer_finish_job(struct producer *producer, const struct compression_job *job, struct outbox *out)
+{
+	struct compression_result result = {.first = job->plain.first, .count = job->plain.count};
+
+	if (job->compressed.size > 0)
+		result.message = stream_wire_compressed(result.first, result.count, buffer_bytes(&job->compressed));
+	compressor_finish(&producer->compressor, result);
+	for (size_t i = 0; i < receiver_count(producer); i++)
+		subscription_resume(receiver_at(producer, i), out);
+}
+
 void producer_stamp(struct producer *producer, const struct stamp *stamp)
 {
 	struct stamp kept = stamp_keep(stamp);

@@ -325,6 +325,14 @@ void streams_set_growth(struct streams *streams, link_id id, size_t bytes)
 	link_of(streams, id)->growth = bytes;
 }
 
+void streams_report_load(struct streams *streams, msec now, link_id id, const struct link_load *load)
+{
+	struct subscription *subscription = link_of(streams, id)->subscription;
+
+	if (subscription != NULL)
+		link_gauge_report(&subscription->outlet.gauge, now, load);
+}
+
 static void tick_one(struct streams *streams, msec now, struct stream_timer *timer, struct outbox *out)
 {
 	struct subscription *subscription;

@@ -69,7 +69,7 @@
  *     C -> P  DESCRIBE  [33]                       after INTRO; requests ABOUT
  *     P -> C  ABOUT     [34, [form, first, end, start, done], next, group?, spool?]  before SESSION, and again when the form changes
  *
- * From the leader of a replicated stream to a plain consumer without criteria:
+ * To a plain consumer without criteria:
  *
  *     P -> C  COMPRESSED [36, sequence, count, records]     a BATCH with the records as in records/compression.h
  *
@@ -233,6 +233,9 @@ struct streams_fact {
 
 /* Lets an open link have `bytes` more than LINK_OUTSTANDING_MAX unacknowledged, from the next call of streams_ops.sent on. */
 void streams_set_growth(struct streams *streams, link_id id, size_t bytes);
+/* Call it before each streams_ops.sent, if a producer compresses; see records/link_gauge.h. */
+struct link_load;
+void streams_report_load(struct streams *streams, msec now, link_id id, const struct link_load *load);
 
 struct producer *streams_producer(const struct streams *streams, size_t n);     /* the n-th by stream; NULL: not so many */
 

@@ -70,6 +70,8 @@ static void check_subscription(const struct subscription *subscription, const st
 	ASSERT(subscription->tally.count <= producer->next || subscription->crew != NULL);   /* what failed is given again */
 	ASSERT(subscription->tally.bytes >= subscription->tally.count);
 	check_queue(subscription);
+	ASSERT(subscription->outlet.in_flight.bytes <= subscription->outstanding);
+	ASSERT(queue_is_empty(&subscription->outlet.held) || producer->compressor.state != COMPRESSOR_IDLE);
 	ASSERT(subscription->ended == producer->ended || subscription->lags || (producer->ended && subscription->crew != NULL));
 	ASSERT(subscription->lags == list_is_linked(&subscription->lagging_place));
 	ASSERT(!subscription->lags || (subscription->crew == NULL && subscription->unsent <= producer->next));

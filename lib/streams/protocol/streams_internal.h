@@ -28,6 +28,7 @@
 #include "streams/ledger/member_credit.h"
 #include "streams/ledger/member_roster.h"
 #include "streams/records/field_survey.h"
+#include "streams/records/outlet.h"
 #include "streams/records/picking.h"
 #include "streams/protocol/stream_tally.h"
 #include "streams/protocol/stream_wire.h"
@@ -36,6 +37,8 @@
 #include "streams/protocol/streams.h"
 
 #define FILTERED_PER_TURN (1u << 20) /* bytes that one reader or group scans before the loop serves others */
+/* Nothing is compressed for a consumer whose unacknowledged records take this many bytes of memory. */
+#define COMPRESSED_LAG_MAX (24u * MIB)
 
 /* ---- timers ---- */
 
@@ -196,6 +199,7 @@ struct producer {
 	size_t full;                           /* subscriptions without room, and the backlog */
 	size_t filtering;                      /* subscriptions with criteria or a crew: they do not get every batch as it is */
 	struct picking picking;                /* for the batch and subscription at hand */
+	struct compressor compressor;
 	struct buffer delivered;               /* tell_undelivered: a bit for each record of the batch at hand that was sent */
 	uint64_t run;                          /* drawn: tells this producer from others of its peer and stream */
 	struct known_past *past;         /* NULL: nothing is on a disk */
@@ -331,7 +335,8 @@ struct subscription {
 	size_t late_bytes;                     /* of these: what was written before it came */
 	bool catches_up;                       /* it has not had all of that yet: being behind is no sign that it is slow */
 	size_t window;                         /* bytes of `outstanding` at which it is full */
-	size_t outstanding;                    /* bytes of everything sent on the link, not acknowledged */
+	size_t outstanding;                    /* plain bytes of everything sent on the link, not acknowledged */
+	struct outlet outlet;                  /* with options.compresses, all of that passes through it */
 	struct inflight transit;                /* the same in records */
 	bool lags;                             /* it is not sent what is written, but what is kept, */
 	uint64_t unsent;                       /* from this record on, as its link has room; */
@@ -889,6 +894,7 @@ static inline uint64_t subscription_reach(const struct subscription *subscriptio
 void subscription_end(struct subscription *subscription, msec now, struct outbox *out);
 void subscription_queue_end(struct subscription *subscription);
 void subscription_sent(struct subscription *subscription, size_t bytes, struct outbox *out);
+void subscription_resume(struct subscription *subscription, struct outbox *out); /* the compressor has a new result */
 void subscription_tick(struct subscription *subscription, msec now, struct outbox *out);
 enum error subscription_receive(struct subscription *subscription, msec now, const struct stream_message *message,
 	struct outbox *out);

@@ -22,9 +22,10 @@
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "core/wire/limits.h"
-
+#include "streams/records/compression.h"
 
 #define PATIENCE_SLICES 4
+#define SAVED_MAX ((size_t)4 * MIB) /* bytes by which compression may extend the window */
 #define REFILL_LATER_FROM 256 /* records that a group member holds */
 
 /* ---- permitted pauses ---- */
@@ -211,6 +212,7 @@ void subscription_drop(struct subscription *subscription)
 	while (queue_take(&subscription->queue, &queued, sizeof queued))
 		blob_drop(queued.message);
 	queue_fini(&subscription->queue);
+	outlet_fini(&subscription->outlet);
 	criteria_free(subscription->criteria);
 	ranges_fini(&subscription->finished);
 	memory_free(subscription);
@@ -226,12 +228,42 @@ void subscription_set_lags(struct subscription *subscription, bool lags)
 
 bool subscription_is_full(const struct subscription *subscription)
 {
-	return subscription->outstanding >= subscription->window;
+	return subscription->outstanding >= subscription->window + u64_min(subscription->outlet.in_flight.bytes, SAVED_MAX);
 }
 
 bool subscription_holds_up(const struct subscription *subscription)
 {
 	return subscription_is_full(subscription) && subscription->producer->options.keep == 0 && !subscription_peeks(subscription);
+}
+
+/* Batches can take more memory than their size, which OUTLET_UNREAD_MAX does not count. */
+static bool lags_too_far(const struct subscription *subscription)
+{
+	const struct backlog *backlog = &subscription->producer->backlog;
+
+	return subscription->account != NULL && backlog->bytes >= COMPRESSED_LAG_MAX &&
+		backlog_bytes_from(backlog, subscription->account->cursor) >= COMPRESSED_LAG_MAX;
+}
+
+static void drain_outlet(struct subscription *subscription, struct outbox *out)
+{
+	struct compressor *compressor = lags_too_far(subscription) ? NULL : &subscription->producer->compressor;
+
+	outlet_note_read(&subscription->outlet, subscription->reader != NULL ? subscription->account->cursor : UINT64_MAX);
+	for (struct blob *message; (message = outlet_next(&subscription->outlet, compressor)) != NULL;)
+		outbox_send(out, subscription->link->id, message);
+}
+
+static void put_in_outlet(struct subscription *subscription, struct blob *message, struct outbox *out)
+{
+	struct batch_message held = {.message = message};
+	struct stream_message batch;
+
+	if (stream_link_has_extensions(subscription->link) && compression_accepts_size(blob_size(message)) &&
+		stream_wire_decode(blob_bytes(message), &batch) == OK && batch.kind == STREAM_BATCH)
+		held = (struct batch_message){message, batch.sequence, batch.count, batch.records};
+	outlet_put(&subscription->outlet, held);
+	drain_outlet(subscription, out);
 }
 
 /* records: how many are in the message. */
@@ -243,7 +275,10 @@ static void put_on_link(struct subscription *subscription, struct blob *message,
 	subscription->outstanding += size;
 	if (subscription->producer->memory != NULL)
 		subscription->producer->streams->in_flight += size;
-	outbox_send(out, subscription->link->id, message);
+	if (subscription->producer->options.compresses)
+		put_in_outlet(subscription, message, out);
+	else
+		outbox_send(out, subscription->link->id, message);
 }
 
 void subscription_wake(struct subscription *subscription, msec now)
@@ -399,10 +434,27 @@ static void note_sent_by_leader(struct subscription *subscription, size_t bytes)
 		stream_timer_set(streams, &subscription->crew->timer, 0);
 }
 
+/* Sends what waits in the outlet, the queue and the backlog. was_full: subscription_holds_up before the change. */
+static void refill(struct subscription *subscription, bool was_full, struct outbox *out)
+{
+	drain_outlet(subscription, out);
+	subscription_push(subscription, out);
+	if (subscription->lags)
+		producer_follow_up(subscription, out);
+	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
+}
+
+void subscription_resume(struct subscription *subscription, struct outbox *out)
+{
+	if (!queue_is_empty(&subscription->outlet.held))
+		refill(subscription, subscription_holds_up(subscription), out);
+}
+
 void subscription_sent(struct subscription *subscription, size_t bytes, struct outbox *out)
 {
 	bool was_full = subscription_holds_up(subscription);
 
+	bytes = outlet_acknowledge(&subscription->outlet, bytes);
 	ASSERT(bytes <= subscription->outstanding);
 	subscription->outstanding -= bytes;
 	if (subscription->producer->memory != NULL)
@@ -412,10 +464,7 @@ void subscription_sent(struct subscription *subscription, size_t bytes, struct o
 	if (subscription->crew != NULL && crew_member_of(subscription->crew->members.prev)->progress == PROGRESS_PENDING)
 		stream_timer_set(subscription->producer->streams, &subscription->crew->timer, 0);   /* it may await this answer */
 	subscription->progressed = true;
-	subscription_push(subscription, out);
-	if (subscription->lags)
-		producer_follow_up(subscription, out);
-	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
+	refill(subscription, was_full, out);
 	/* From here on the other patience counts, and the timer may be far away: it has to look at the clock now. */
 	if (subscription->outstanding == 0 && subscription->ended && !subscription_peeks(subscription))
 		stream_timer_set(subscription->producer->streams, &subscription->timer, 0);

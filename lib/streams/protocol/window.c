@@ -77,6 +77,12 @@ static bool is_oldest_in_transit(const struct producer *producer)
 	return false;
 }
 
+/* Flow control does not count the part of a lag that was compressed. */
+static size_t lag_max(const struct producer *producer)
+{
+	return STREAM_LAG_BYTES_MAX + (queue_is_empty(&producer->compressor.results) ? 0 : COMPRESSED_LAG_MAX);
+}
+
 /* Is there a block before `sequence` that has to be dropped, although a reader has not acknowledged it? */
 static bool must_evict(const struct producer *producer, uint64_t sequence)
 {
@@ -84,8 +90,8 @@ static bool must_evict(const struct producer *producer, uint64_t sequence)
 		return false;
 	if (producer->options.keep > 0)
 		return producer->options.on_slow != SLOW_BLOCK || producer->past != NULL;
-	if (producer->options.on_slow == SLOW_BLOCK && producer->past == NULL &&
-		producer->backlog.bytes < STREAM_LAG_BYTES_MAX && is_oldest_in_transit(producer))
+	if (producer->options.on_slow == SLOW_BLOCK && producer->past == NULL && producer->backlog.bytes < lag_max(producer) &&
+		is_oldest_in_transit(producer))
 		return false;
 	return !may_block_input(producer) && backlog_oldest_end(&producer->backlog) <= crews_behind(producer);
 }

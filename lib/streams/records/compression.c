@@ -49,11 +49,23 @@ bool compression_has_valid_sizes(struct bytes compressed, uint64_t count)
 		compressed.size >= u64_max(padded_size(plain_size, count), HEAD + sizeof frame_magic);
 }
 
-bool compression_encode(struct bytes plain, uint64_t count, struct buffer *out)
+bool compression_accepts_size(size_t plain_size)
 {
-	size_t size_max = plain.size / 4 * 3, padded = padded_size(plain.size, count);
+	return plain_size >= PLAIN_MIN && plain_size <= COMPRESSION_PLAIN_MAX;
+}
 
-	if (plain.size < PLAIN_MIN || plain.size > COMPRESSION_PLAIN_MAX || padded > size_max)
+void compression_prepare(size_t plain_size, struct buffer *out)
+{
+	ASSERT(ZSTD_versionNumber() > 0);
+	(void)buffer_extend(out, plain_size);
+	out->size = 0;
+}
+
+static bool encode(struct bytes plain, uint64_t count, size_t size_max, struct buffer *out)
+{
+	size_t padded = padded_size(plain.size, count);
+
+	if (!compression_accepts_size(plain.size) || padded > size_max)
 		return false;
 	size_t start = out->size;
 	uint8_t *head = buffer_extend(out, size_max);
@@ -69,6 +81,16 @@ bool compression_encode(struct bytes plain, uint64_t count, struct buffer *out)
 	memset(head + HEAD + frame_size, 0, size - HEAD - frame_size);
 	out->size += size;
 	return true;
+}
+
+bool compression_encode(struct bytes plain, uint64_t count, struct buffer *out)
+{
+	return encode(plain, count, plain.size / 4 * 3, out);
+}
+
+bool compression_encode_for_link(struct bytes plain, uint64_t count, struct buffer *out)
+{
+	return encode(plain, count, plain.size / 16 * 15, out);
 }
 
 bool compression_decode(struct bytes compressed, uint64_t count, uint8_t *out)

@@ -22,6 +22,11 @@ bool compression_has_valid_sizes(struct bytes compressed, uint64_t count);
 
 /* Appends the compressed form of `count` records. Returns false, and appends nothing, if it would save little. */
 bool compression_encode(struct bytes plain, uint64_t count, struct buffer *out);
+bool compression_accepts_size(size_t plain_size); /* in bytes; false: encoding would fail for that reason alone */
+/* Loads libzstd, which is not thread-safe, and reserves room in the empty `out`. Another thread may then encode into it. */
+void compression_prepare(size_t plain_size, struct buffer *out);
+/* compression_encode for a form that is only sent and never stored, so that a smaller saving pays. */
+bool compression_encode_for_link(struct bytes plain, uint64_t count, struct buffer *out);
 /*
  * Writes the compression_plain_size bytes of the plain form to `out`. The sizes must be valid. Returns false unless the frame
  * holds exactly that many bytes, which are `count` whole records.

@@ -63,6 +63,7 @@ def start_pipeline(stack, prefix, path, pipeline):
         "MOSAIK_HOST_CONFIG": "/dev/null",
         "MOSAIK_RUNTIME_DIR": home,
         "MOSAIK_NETWORK": "bench",
+        "MOSAIK_NO_COMPRESS": "1",  # the pattern of feed would shrink to almost nothing
     }
     command = [*prefix, "timeout", LIMIT, "sh", "-c", pipeline]
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)

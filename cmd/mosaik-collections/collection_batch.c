@@ -5,8 +5,9 @@
  * that have changed long since.
  */
 #include <inttypes.h>
+#include <stdlib.h>
 
-#include "core/base/table.h"
+#include "core/base/queue.h"
 #include "program/values/collection_input.h"
 #include "program/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
@@ -14,6 +15,12 @@
 #include "stores/collections/sequence.h"
 
 #define DELETE_BATCH 4096   /* keys in one command */
+
+struct wanted_key {
+	struct id hash;           /* first, for compare_hashes */
+	size_t at, size;          /* of the key in `given`, with --assume-dead */
+	bool is_found;
+};
 
 struct bulk_change {
 	const struct collection_settings *settings;
@@ -23,7 +30,9 @@ struct bulk_change {
 	uint64_t changed;         /* entries */
 	uint64_t version;         /* of the last write; 0: none */
 	bool wants_all;           /* retry: no key was given */
-	struct id_table wanted;   /* retry: the hashes of the keys that were not found yet */
+	struct queue wanted;      /* retry: struct wanted_key, by ascending hash once all are read */
+	size_t missing;           /* retry: how many of those were not found yet */
+	struct buffer given;      /* retry: the keys themselves, with --assume-dead */
 	struct buffer keys;       /* a sequence of the keys to change on the current page */
 };
 
@@ -102,25 +111,49 @@ int collection_delete_prefix_run(const struct collection_invocation *invocation)
 
 /* ---- retry ---- */
 
+static int compare_hashes(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct id));
+}
+
 static void plan_retry(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	struct bulk_change *batch = self;
 	struct id hash = id_hash(part[PART_KEY]);
 
 	(void)index;
-	if (!batch->wants_all && !id_table_get(&batch->wanted, &hash))
-		return;
-	id_table_remove(&batch->wanted, &hash);
+	if (!batch->wants_all) {
+		struct wanted_key *key = bsearch(&hash, batch->wanted.item, batch->wanted.count, sizeof *key, compare_hashes);
+
+		if (!key || key->is_found)
+			return;
+		key->is_found = true;
+		batch->missing--;
+	}
 	sequence_put(&batch->keys, part[PART_KEY]);
 }
 
 static void want_key(struct bulk_change *batch, struct bytes key)
 {
-	struct id hash = id_hash(key);
+	struct wanted_key *wanted = queue_put(&batch->wanted, sizeof *wanted);
 
-	if (batch->settings->selection.assumes_dead && !id_table_get(&batch->wanted, &hash))
-		sequence_put(&batch->keys, key);
-	id_table_put(&batch->wanted, &hash, batch);
+	*wanted = (struct wanted_key){.hash = id_hash(key), .at = batch->given.size, .size = key.size};
+	if (batch->settings->selection.assumes_dead)
+		buffer_append(&batch->given, key);
+}
+
+/* Also drops repeated keys. */
+static void sort_wanted(struct bulk_change *batch)
+{
+	struct wanted_key *key = batch->wanted.item;
+	size_t kept = 0;
+
+	if (batch->wanted.count > 0)
+		qsort(key, batch->wanted.count, sizeof *key, compare_hashes);
+	for (size_t i = 0; i < batch->wanted.count; i++)
+		if (kept == 0 || compare_hashes(&key[kept - 1], &key[i]) != 0)
+			key[kept++] = key[i];
+	batch->wanted.count = batch->missing = kept;
 }
 
 static int read_operands(struct bulk_change *batch, const struct collection_invocation *invocation)
@@ -181,7 +214,7 @@ static int retry_jobs(struct bulk_change *batch)
 	uint64_t keys = batch->wanted.count;
 	int status = EXIT_YES;
 
-	while (status == EXIT_YES && (batch->wants_all || batch->wanted.count > 0)) {
+	while (status == EXIT_YES && (batch->wants_all || batch->missing > 0)) {
 		status = collection_read_page(batch->remote, batch->settings, &pages);
 		if (status == EXIT_YES)
 			status = change_keys(batch, is_now ? pqueue_retry_now : pqueue_retry);
@@ -201,8 +234,12 @@ static int retry_jobs(struct bulk_change *batch)
 /* No list has the lease of a removed job, so the keys are sent as they were given. */
 static int end_leases(struct bulk_change *batch)
 {
+	const struct wanted_key *key = batch->wanted.item;
+
 	if (!remote_has_capabilities(batch->remote, SKILL_V0_9))
 		return remote_outcome(batch->remote, ERROR_OLDER_MEMBER);
+	for (size_t i = 0; i < batch->wanted.count; i++)
+		sequence_put(&batch->keys, bytes_of(key[i].size > 0 ? batch->given.data + key[i].at : NULL, key[i].size));
 	int status = change_keys(batch, pqueue_end_leases);
 
 	if (status != EXIT_YES || batch->changed == batch->wanted.count)
@@ -224,8 +261,10 @@ int collection_retry_run(const struct collection_invocation *invocation)
 	batch.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
 	status = has_input ? read_input(&batch) : read_operands(&batch, invocation);
+	sort_wanted(&batch);
 	if (status == EXIT_YES)
 		status = selection->assumes_dead ? end_leases(&batch) : retry_jobs(&batch);
-	id_table_fini(&batch.wanted);
+	queue_fini(&batch.wanted);
+	buffer_fini(&batch.given);
 	return finish(&batch, status, "jobs were requeued");
 }

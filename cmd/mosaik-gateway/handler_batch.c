@@ -2,6 +2,7 @@
  * handler_batch.c - `retry`, and removal by prefix. It lists a page, changes its entries and continues, so it is not atomic.
  */
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "program/api/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
@@ -28,19 +29,26 @@ static bool is_now(const struct task *task)
 	return task->request.member[API_NOW].name != NULL;
 }
 
+static int compare_hashes(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct id));
+}
+
 static uint64_t count_distinct(struct bytes keys)
 {
-	struct id_table seen = {0};
+	struct queue hashes = {0};
+	uint64_t count = 0;
 	struct bytes key;
 
-	while (sequence_next(&keys, &key)) {
-		struct id hash = id_hash(key);
+	while (sequence_next(&keys, &key))
+		*(struct id *)queue_put(&hashes, sizeof(struct id)) = id_hash(key);
+	struct id *hash = hashes.item;
 
-		id_table_put(&seen, &hash, &seen);
-	}
-	uint64_t count = seen.count;
-
-	id_table_fini(&seen);
+	if (hashes.count > 0)
+		qsort(hash, hashes.count, sizeof *hash, compare_hashes);
+	for (size_t i = 0; i < hashes.count; i++)
+		count += i == 0 || !id_equal(&hash[i - 1], &hash[i]);
+	queue_fini(&hashes);
 	return count;
 }
 

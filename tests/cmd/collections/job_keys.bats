@@ -108,7 +108,7 @@ check_lines() {
 	run -1 mosaik-pqueue retry q - <<<$'a\nb\nmissing'
 	[[ $output == *'requeued 1 of 3 jobs'* ]]
 	gateway g
-	post 404 pqueue/q/retry '{"keys":["c","missing"]}' '*requeued 1 of 2 jobs*'
+	post 404 pqueue/q/retry '{"keys":["c","missing","c"]}' '*requeued 1 of 2 jobs*'
 	prints $'a\nb\nc' mosaik-pqueue ls q -o key
 	mosaik-pqueue ls q --failed -o key -0 | mosaik-pqueue retry q - -0
 	prints 6 mosaik-pqueue len q

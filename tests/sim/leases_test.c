@@ -287,8 +287,9 @@ static void on_claimed(struct leases_world *world, struct model_actor *caller, c
 	uint64_t holder = caller->request.claim.holder;
 	struct bytes items = answer->items;
 	struct claimed_record claimed;
+	bool lacks_memory = answer->verdict == STREAM_LEASE_NO_ROOM && world->stream.gauge != NULL;
 
-	expect(world, answer->verdict == STREAM_LEASE_ANSWERED || answer->verdict == STREAM_LEASE_REPEATED,
+	expect(world, answer->verdict == STREAM_LEASE_ANSWERED || answer->verdict == STREAM_LEASE_REPEATED || lacks_memory,
 		"a claim is refused");
 	caller->replaced = answer->verdict == STREAM_LEASE_REPEATED ? holder : 0;
 	world->count[REPEATED] += answer->verdict == STREAM_LEASE_REPEATED;

@@ -8,7 +8,11 @@
 #define QUEUE_MIN ((uint64_t)32 * KIB) /* bytes */
 #define BURST_BYTES ((uint64_t)512 * KIB) /* more than a typical traffic shaper lets through at once */
 #define BURST_RESULTS 12 /* limits that start for batches that shrink to almost nothing */
-#define SAMPLE_TIME 2 /* msec; a sample also has BURST_BYTES */
+#define SAMPLE_TIME 2 /* msec; the least for a sample */
+#define SUSTAINED_BYTES (8 * BURST_BYTES)
+#define TRIAL_BYTES (4 * SUSTAINED_BYTES)
+/* Msec. If busy hosts slow a fast link down, compression would slow it further, and so keep itself going. */
+#define FAST_MEMORY 2000
 #define RATE_MEMORY 250 /* msec of lower samples in which the rate falls to about a third */
 #define FAILURES_PER_SKIP 8 /* so after incompressible batches, at most an eighth as many compressible ones stay plain */
 #define SKIPS_MAX 31
@@ -30,17 +34,27 @@ void link_gauge_send(struct link_gauge *gauge, size_t size, enum link_message_fo
 	gauge->skips = u64_min(gauge->failures / FAILURES_PER_SKIP, SKIPS_MAX);
 }
 
+/* Returns the sample and starts a new one, if it now has `size` bytes. Otherwise returns zero. */
+static struct link_sample extend(struct link_sample *sample, struct link_sample more, uint64_t size)
+{
+	struct link_sample sum = {sample->bytes + more.bytes, sample->time + more.time}, none = {};
+	bool is_complete = sum.bytes >= size && sum.time >= SAMPLE_TIME;
+
+	*sample = is_complete ? none : sum;
+	return is_complete ? sum : none;
+}
+
 static void add_sample(struct link_gauge *gauge, msec time, size_t bytes)
 {
-	gauge->sample_time += time;
-	gauge->sample_bytes += bytes;
-	if (gauge->sample_bytes < BURST_BYTES || gauge->sample_time < SAMPLE_TIME)
-		return;
-	uint64_t elapsed = (uint64_t)gauge->sample_time;
+	struct link_sample recent = extend(&gauge->recent, (struct link_sample){bytes, time}, BURST_BYTES);
+	struct link_sample sustained = extend(&gauge->sustained, (struct link_sample){bytes, time}, SUSTAINED_BYTES);
+	uint64_t elapsed = (uint64_t)recent.time;
 
-	gauge->rate = u64_max(gauge->sample_bytes / elapsed, u64_less(gauge->rate, gauge->rate * elapsed / RATE_MEMORY));
-	gauge->sample_bytes = 0;
-	gauge->sample_time = 0;
+	if (elapsed > 0)
+		gauge->rate = u64_max(recent.bytes / elapsed, u64_less(gauge->rate, gauge->rate * elapsed / RATE_MEMORY));
+	gauge->fast_for = msec_max(gauge->fast_for - time, 0);
+	if (sustained.time > 0 && sustained.bytes / (uint64_t)sustained.time >= LINK_GAUGE_FAST)
+		gauge->fast_for = FAST_MEMORY;
 }
 
 void link_gauge_report(struct link_gauge *gauge, msec now, const struct link_load *load)
@@ -54,6 +68,14 @@ void link_gauge_report(struct link_gauge *gauge, msec now, const struct link_loa
 		gauge->paused_until = gauge->acknowledged + WINDOW_LINK;
 }
 
+/* A new link must be clearly slow, or its first samples are of plain batches. Later, `rate` may err upwards by a sixth. */
+static bool may_be_fast(const struct link_gauge *gauge)
+{
+	uint64_t rate_max = gauge->acknowledged < TRIAL_BYTES ? LINK_GAUGE_FAST / 3 : LINK_GAUGE_FAST / 6 * 7;
+
+	return gauge->fast_for > 0 || gauge->rate >= rate_max;
+}
+
 static bool has_queue(const struct link_gauge *gauge)
 {
 	/* At the start, an empty queue may only be the effect of a shaper's burst. */
@@ -64,8 +86,7 @@ static bool has_queue(const struct link_gauge *gauge)
 
 bool link_gauge_awaits_compression(struct link_gauge *gauge)
 {
-	if (gauge->rate >= LINK_GAUGE_FAST || gauge->acknowledged < gauge->paused_until || gauge->skips > 0 ||
-		!has_queue(gauge))
+	if (may_be_fast(gauge) || gauge->acknowledged < gauge->paused_until || gauge->skips > 0 || !has_queue(gauge))
 		return false;
 	gauge->phase = LINK_AWAITS_BATCH;
 	return true;

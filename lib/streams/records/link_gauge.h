@@ -12,16 +12,21 @@
 #include "core/base/time.h"
 #include "core/wire/link_load.h"
 
-/* Bytes per msec: 1.4 Gbit/s. From about this rate on, compressing a byte takes more CPU time than sending it saves. */
-#define LINK_GAUGE_FAST 175000
+/* Bytes per msec: 1.2 Gbit/s. That is about the speed of the compressor, which would only take CPU time from a faster link. */
+#define LINK_GAUGE_FAST 150000
+
+struct link_sample {
+	uint64_t bytes;
+	msec time; /* in which the link had unacknowledged bytes */
+};
 
 /* Zero-initialised is valid. Sizes are bytes on the link. */
 struct link_gauge {
 	uint64_t sent, acknowledged;
 	size_t waiting; /* from the last report, plus the messages since */
 	uint64_t rate; /* bytes per msec: the recent maximum; 0: unknown */
-	uint64_t sample_bytes;
-	msec sample_time;
+	struct link_sample recent, sustained; /* for `rate`; for `fast_for` */
+	msec fast_for; /* of further sending, in which the link counts as fast whatever its rate is */
 	msec busy_at; /* of the last report, if bytes were unacknowledged after it; otherwise 0 */
 	uint64_t paused_until; /* `acknowledged` at which the receiver counts as fast again */
 	uint64_t results; /* compressed messages so far */

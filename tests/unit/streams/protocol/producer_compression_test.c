@@ -242,13 +242,15 @@ static void compression_follows_the_rate_of_the_link(void **)
 	struct rig rig = {.path = {{.rate = FAST}}, .content = NOISE};
 
 	rig_init(&rig, (struct producer_options){.compresses = true});
-	run(&rig, 10);
+	run(&rig, 15);
 	rig.content = ZEROS;
 	rig.jobs = 0;
 	run(&rig, 50);
 	assert_int_equal(rig.jobs, 0);
 	rig.path[0].rate = SLOW;
-	run(&rig, 800);
+	run(&rig, 1000);
+	assert_int_equal(rig.jobs, 0);
+	run(&rig, 1100);
 	drain(&rig);
 	assert_true(rig.path[0].compressed > 50);
 	rig_fini(&rig);
@@ -339,7 +341,7 @@ static void plain_batches_keep_the_link_busy_beside_a_slow_compressor(void **)
 		struct rig rig = {.path = {{.rate = 8 * SLOW}}, .content = NOISE};
 
 		rig_init(&rig, (struct producer_options){.compresses = true});
-		run(&rig, 10);
+		run(&rig, 200);
 		rig.content = ZEROS;
 		rig.job_time = job_times[i];
 		rig.path[0].idle = 0;

@@ -145,3 +145,26 @@ certified_stage() {
 	run -78 stage --into-network-file a.code
 	[[ $output == *'contains a code'* ]]
 }
+
+@test "-c does not count the records that a mirror repeats for a target that has lost them" {
+	start_site a
+	start_site b
+	kill "$pid" && status_of "$pid"
+	cp -a b.data older
+	start_site b
+	local daemon=$pid
+	at b mosaik-key code >b.code
+	publish 1000
+	# shellcheck disable=SC2046
+	background mosaik-consume $(source_options) -W "$WAIT" --into-code-file b.code -c 1001 2>stage.err
+	local mirror=$pid
+	eventually has_mirrored 1000
+	kill "$daemon" && status_of "$daemon"
+	rm -r b.data && mv older b.data
+	start_site b
+	eventually has_mirrored 1000
+	publish 1001 1002
+	status_of "$mirror"
+	[ "$exit_status" = 0 ]
+	has_mirrored 1001
+}

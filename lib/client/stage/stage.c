@@ -64,6 +64,8 @@ void stage_start_flow(struct stage *stage, const struct stage_answer *answer)
 {
 	ASSERT(stage->flow == STAGE_HALTED);
 	stage->flow = STAGE_FLOWING;
+	if (stage->run != answer->run)
+		stage->counted_end = 0;
 	stage->run = answer->run;
 	stage->position = u64_max(answer->offset, stage->mark.offset);
 	stage->forms = (struct form_span){};

@@ -132,6 +132,7 @@ struct stage {
 	msec drain_until, exit_by; /* MSEC_NEVER: not set */
 	uint64_t records, bytes; /* of the source: those that match the filter, and whose output this process has stored */
 	uint64_t appended; /* records of that output */
+	uint64_t counted_end; /* the offset after them. Records below it are repeated for a target that has lost them */
 
 	struct stage_mark mark; /* the target's, as far as the stage knows */
 	uint64_t mark_checksum; /* of the source's record before it; 0: unknown */

@@ -204,8 +204,11 @@ static void poll_slot(struct stage *stage, size_t number)
 static uint64_t records_wanted(const struct stage *stage)
 {
 	const struct stage_options *options = &stage->options;
+	/* Repeated records do not count. With a filter their number is unknown, so they take smaller batches. */
+	uint64_t repeats = stage->criteria ? 0 : u64_less(stage->counted_end, stage->position);
+	uint64_t allowed = u64_min(options->count, INT64_MAX) + repeats;
 
-	return u64_min(options->count > 0 ? u64_less(options->count, stage->records + stage->batched) : UINT64_MAX,
+	return u64_min(options->count > 0 ? u64_less(allowed, stage->records + stage->batched) : UINT64_MAX,
 		options->batch_records > 0 ? options->batch_records : UINT64_MAX);
 }
 

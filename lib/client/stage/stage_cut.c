@@ -24,6 +24,7 @@ static struct next_record peek(const struct stage *stage)
 
 static void take(struct stage *stage, struct stage_batch *batch, uint64_t count, size_t size)
 {
+	batch->repeated += u64_min(count, u64_less(stage->counted_end, stage->input.cursor));
 	stage_input_advance(&stage->input, count, size);
 	batch->taken += count;
 	batch->size += size;

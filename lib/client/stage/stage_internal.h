@@ -14,6 +14,7 @@ struct stage_batch {
 	uint64_t first, end; /* offsets in the source */
 	uint64_t checksum; /* of the record before `end` */
 	uint64_t taken; /* the records among them that match the filter */
+	uint64_t repeated; /* those of them below stage.counted_end */
 	uint64_t last_taken; /* the offset of the last such record */
 	size_t size; /* their bytes, with heads */
 	bool is_full; /* the limit of bytes has ended it */

@@ -129,7 +129,8 @@ static void confirm(struct stage *stage, struct stage_mark mark)
 	struct stage_batch *batch;
 
 	while ((batch = stage_batch_at(stage, stage->batches.next)) && batch->end <= mark.offset) {
-		stage->records += batch->taken;
+		stage->records += batch->taken - batch->repeated;
+		stage->counted_end = u64_max(stage->counted_end, batch->end);
 		stage->bytes += batch->size;
 		stage->appended += batch->count;
 		stage->mark_checksum = batch->checksum;

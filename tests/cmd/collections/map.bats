@@ -408,7 +408,7 @@ so"
 
 @test "an entry has at most so many bytes, and whoever brings more is told the number" {
 	replicas map m a
-	grep -q "^An entry has at most 1048512 bytes" "$BATS_TEST_DIRNAME/../../../man/mosaik-store.1"
+	grep -q "Entry of a store Ta 1048512 bytes" "$BATS_TEST_DIRNAME/../../../man/mosaik.1"
 	head -c 1048509 /dev/zero | tr '\0' v >value
 	mosaik-map put m key - <value
 	mosaik-map get m key | cmp - value

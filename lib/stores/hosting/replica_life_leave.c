@@ -43,7 +43,7 @@ static bool is_left_to_pool(const struct replica_life *life, bool is_forced)
 
 static bool is_awaited(const struct replica_life *life)
 {
-	return replica_life_is_placed(life) && life->host->ops->is_awaited(life);
+	return life->source >= SOURCE_FOUNDING && life->host->ops->is_awaited(life);
 }
 
 /* A placed store leaves when the pool moves it. The registry must stay until then, or until it has recorded the release. */

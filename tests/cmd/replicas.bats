@@ -171,9 +171,13 @@ has_all_alone() { # N FILE
 	disk=/proc/$pid/root$PWD/d1
 	{ megabytes 80 && echo last; } | publish
 	eventually grep -rq last "$disk"/*/journal
-	run ! dd if=/dev/zero of="$disk/filler" bs=1M
-	printf '%09999d\n' 0 | publish
-	eventually grep -q 'accepts no records' 1.err
+	# The replica can still free space after such a load. A record may then fit, or be the one that is refused.
+	fills_up() {
+		dd if=/dev/zero bs=1M >>"$disk/filler" || true
+		printf '%09999d\n' 0 | timeout "$(scaled 2)" mosaik-produce --replicated --no-compress orders || true
+		grep -q 'accepts no records' 1.err
+	}
+	eventually fills_up
 	bash -ec "$(grep -m 1 -o "mosaik stream edit orders --keep [^']*" 1.err)"
 	[ "$(stream info -o keep)" = 38M ]
 	publish -m again

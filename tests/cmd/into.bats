@@ -261,9 +261,31 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	has_records '1 2 3 8 9'
 }
 
+serve() { ready mosaik stream serve in --keep unfinished --lan --expect 1 --data in.d </dev/null 2>>in.err; }
+end() { kill "$pid" && status_of "$pid"; }
+
+@test "a stage stops at a merge that was rolled back, and has put the same record before the mark" {
+	merge() { for name; do mosaik consume --as m --into in -c 1 "$name"; done; }
+	start h1
+	for name in a b c out; do mosaik stream create "$name" -q; done
+	for name in a b c; do echo "$name" | mosaik produce --replicated "$name"; done
+	serve
+	mosaik stream create-group in s --into out
+	end
+	cp -a in.d older
+	serve
+	merge a c
+	stage -c 2
+	end
+	cp -aT older in.d
+	serve
+	merge b c a
+	run -65 --separate-stderr stage -c 1
+	[[ $stderr == *"error[rolled-back]"* ]]
+	has_records 'a c'
+}
+
 @test "a stage stops at a source that was rolled back and has grown past the mark" {
-	serve() { ready mosaik stream serve in --keep unfinished --lan --expect 1 --data in.d </dev/null 2>>in.err; }
-	end() { kill "$pid" && status_of "$pid"; }
 	start h1
 	mosaik stream create out -q
 	serve

@@ -1,6 +1,5 @@
 /* stage.c - see stage.h. This part has the subscription, and the way to the exit. */
 #include "client/stage/stage_internal.h"
-#include "streams/records/resume_cursor.h"
 
 static constexpr msec STOP_WITHIN = 2000; /* for the last appends after a signal, and for the last report */
 static constexpr msec RESUBSCRIBE_AFTER = 100;
@@ -136,8 +135,8 @@ static bool take_overlap(struct stage *stage, struct streams_fact *batch)
 	(void)records_next(&batch->records, &record);
 	stage->overlap = 0;
 	batch->count--;
-	return resume_cursor_after(batch->sequence++, (uint64_t)batch->stamp.produced, record).checksum ==
-		stage->input.checksum;
+	batch->sequence++;
+	return stage_input_ends_with(&stage->input, &batch->stamp, record);
 }
 
 /* A change after the mark does no harm, and a restart compares the record before the mark. */

@@ -12,7 +12,8 @@
  * it, and starts at the offset in the answer.
  *
  * A rollback of all the source's hosts keeps its run. So each subscription starts with the last record that the stage knows,
- * and compares its checksum. The mark has that of the record before it.
+ * and compares its checksum. The mark has that of the record before it. It covers the time at which the source stored the
+ * record, because a merge can copy the same record to the same offset again, after other records than before.
  *
  * A batch whose command fails, or whose output exceeds one append, is halved. Only a record that fails alone is reported.
  * After a full batch has succeeded, the size doubles again, as far as its output would still fit.

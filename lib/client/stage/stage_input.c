@@ -38,13 +38,26 @@ void stage_input_fini(struct stage_input *input)
 	stage_input_init(input, 0);
 }
 
+static uint64_t checksum_of_record(uint64_t offset, const struct stamp *stamp, struct bytes record)
+{
+	return resume_cursor_after(offset, (uint64_t)stamp->produced, record).checksum ^ (uint64_t)stamp->stored;
+}
+
+/* A mark in the format of the sample stage-2 omits `stored`. */
+bool stage_input_ends_with(const struct stage_input *input, const struct stamp *stamp, struct bytes record)
+{
+	uint64_t difference = checksum_of_record(input->end - 1, stamp, record) ^ input->checksum;
+
+	return difference == 0 || difference == (uint64_t)stamp->stored;
+}
+
 static uint64_t checksum_in(const struct stage_chunk *chunk, uint64_t offset)
 {
 	struct bytes rest = chunk->records, record = {};
 
 	for (uint64_t next = chunk->first; next <= offset; next++)
 		(void)records_next(&rest, &record);
-	return resume_cursor_after(offset, (uint64_t)chunk->stamp.produced, record).checksum;
+	return checksum_of_record(offset, &chunk->stamp, record);
 }
 
 uint64_t stage_input_checksum(const struct stage_input *input, uint64_t offset)

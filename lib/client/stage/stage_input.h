@@ -32,7 +32,7 @@ struct stage_input {
 	struct bytes rest; /* of the current chunk's records, from the cursor on */
 	uint64_t cursor, end; /* offsets */
 	size_t unread; /* bytes from the cursor on */
-	uint64_t checksum; /* of the record before `end`, as in records/resume_cursor.h; 0: unknown */
+	uint64_t checksum; /* of the record before `end`: that of records/resume_cursor.h, XOR stamp.stored; 0: unknown */
 };
 
 void stage_input_init(struct stage_input *input, uint64_t offset);
@@ -43,6 +43,7 @@ void stage_input_add(struct stage_input *input, msec now, const struct streams_f
 /* Moves the cursor over records of the current chunk, which have `size` bytes with their heads. */
 void stage_input_advance(struct stage_input *input, uint64_t count, size_t size);
 uint64_t stage_input_checksum(const struct stage_input *input, uint64_t offset); /* of a record that is not released */
+bool stage_input_ends_with(const struct stage_input *input, const struct stamp *stamp, struct bytes record); /* by checksum */
 void stage_input_rewind(struct stage_input *input, uint64_t offset); /* it must not be released */
 void stage_input_release(struct stage_input *input, uint64_t offset); /* frees the credited chunks before it */
 /* Returns the next chunk whose credit is due, once each, or NULL. read_ahead: bytes that may wait after the cursor. */

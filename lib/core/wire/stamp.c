@@ -21,7 +21,7 @@ void stamp_drop(struct stamp *stamp)
 
 bool stamp_equal(const struct stamp *a, const struct stamp *b)
 {
-	if (a->produced != b->produced || a->again != b->again)
+	if (a->produced != b->produced || a->again != b->again || a->stored != b->stored)
 		return false;
 	if (a->origin == NULL || b->origin == NULL)
 		return a->origin == b->origin;

@@ -63,7 +63,7 @@ static void copy_batch(void *self, const struct journal_head *head, struct bytes
 		return;
 	struct blob *origin = head->origin_size > 0 ? blob_copy(bytes_of(head->origin, head->origin_size)) : NULL;
 	struct journal_batch batch = {blob_copy(records), head->sequence, head->count, head->wall,
-		(struct stamp){head->produced, origin, head->again}};
+		(struct stamp){head->produced, origin, .again = head->again}};
 
 	copy->error = journal_segment_append(&copy->file, &batch, 1, &written);
 	copy->next = head->sequence + head->count;

@@ -50,7 +50,7 @@ static void copy_if_intact(struct segment_merge *merge, struct journal_scan *sca
 {
 	struct journal_batch batch = {blob_new(0, head->size), head->sequence, head->count, head->wall,
 		{head->produced, head->origin_size > 0 ? blob_copy(bytes_of(head->origin, head->origin_size)) : NULL,
-			head->again}};
+			.again = head->again}};
 
 	if (journal_scan_load(scan, head, batch.records->data)) {
 		batch.records->end = head->size;

@@ -2,7 +2,7 @@
  * tree_marks.c - finds the entries that have certain marks, without visiting the others each time.
  *
  * A node has the set of marks that may occur below it. A change resets it to all marks on its path. A search that visits a
- * whole node in vain removes its marks from the set, which happens once for each change. Like the sums of tree_digest.c, the
+ * whole node without a match removes its marks from the set, once for each change. Like the sums of tree_digest.c, the
  * set is a cache, and may change in a node that a snapshot shares.
  */
 #include "stores/tree/tree_internal.h"

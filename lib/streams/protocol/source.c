@@ -631,6 +631,7 @@ static enum error take_stamp(struct source *source, const struct stream_message 
 		return ERROR_MALFORMED;
 	stamp_drop(&source->stamp);
 	source->stamp.produced = message->produced;
+	source->stamp.stored = message->stored;
 	source->stamp.again = message->is_marked;
 	source->stamp.origin = message->origin.size > 0 ? blob_copy(message->origin) : NULL;
 	return OK;
@@ -746,6 +747,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_SESSION:
 		return take_session(source, arrival->message);
 	case STREAM_STAMP:
+	case STREAM_STORED:
 		return take_stamp(source, arrival->message);
 	case STREAM_OVERSIZED:
 		return take_oversized(source, arrival->message);

@@ -69,6 +69,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_HOLD] = 2,
 		[STREAM_IDLE] = 2,
 		[STREAM_POSTPONE] = 3,
+		[STREAM_STORED] = 5,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -279,10 +280,12 @@ struct blob *stream_wire_stamp(const struct stamp *stamp, bool with_source)
 	struct bytes origin = stamp->origin != NULL ? blob_bytes(stamp->origin) : bytes_of(NULL, 0);
 	struct buffer out = {0};
 
-	put_kind(&out, STREAM_STAMP);
+	put_kind(&out, stamp->stored > 0 ? STREAM_STORED : STREAM_STAMP);
 	cbor_put_uint(&out, stamp->produced > 0 ? (uint64_t)stamp->produced : 0);
 	cbor_put_bool(&out, stamp->again);
 	cbor_put_bytes(&out, with_source ? origin : stamp_origin_claim(origin));
+	if (stamp->stored > 0)
+		cbor_put_uint(&out, (uint64_t)stamp->stored);
 	return blob_from_buffer(&out);
 }
 
@@ -735,10 +738,12 @@ static void decode_accounting(struct cbor *in, struct stream_message *message)
 		message->session.epoch = cbor_uint(in);
 		message->session.limit = cbor_uint(in);
 		message->session.is_restored = cbor_bool(in);
-	} else if (message->kind == STREAM_STAMP) {
+	} else if (message->kind == STREAM_STAMP || message->kind == STREAM_STORED) {
 		message->produced = (msec)cbor_uint_up_to(in, INT64_MAX);
 		message->is_marked = cbor_bool(in);
 		message->origin = cbor_bytes(in);
+		if (message->kind == STREAM_STORED)
+			message->stored = (msec)cbor_uint_up_to(in, INT64_MAX);
 		if (!stamp_origin_is_valid(message->origin))
 			cbor_fail(in);
 	} else if (message->kind == STREAM_ABOUT) {
@@ -895,6 +900,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_INTRO:
 	case STREAM_SESSION:
 	case STREAM_STAMP:
+	case STREAM_STORED:
 	case STREAM_OVERSIZED:
 	case STREAM_EXPOSED:
 	case STREAM_DAMAGED:

@@ -57,7 +57,8 @@ enum stream_message_kind {
 	STREAM_CARRIES = 43,
 	STREAM_HOLD = 44,
 	STREAM_IDLE = 45,
-	STREAM_POSTPONE = 46
+	STREAM_POSTPONE = 46,
+	STREAM_STORED = 47
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -150,7 +151,7 @@ struct stream_message {
 	msec date;                 /* DATE */
 	struct stream_intro intro;       /* INTRO */
 	struct stream_session session;   /* SESSION */
-	msec produced;             /* STAMP: as in struct stamp */
+	msec produced, stored;     /* STAMP and STORED: as in struct stamp */
 	struct bytes origin;       /* STAMP: stamp_origin_is_valid; borrowed */
 	bool is_marked;            /* STAMP: `again` of struct stamp */
 	uint64_t size;             /* OVERSIZED: bytes of the record at `sequence` */
@@ -188,7 +189,8 @@ struct blob *stream_wire_since(struct origin from);
 struct blob *stream_wire_date(msec date);
 struct blob *stream_wire_intro(const struct stream_intro *intro);
 struct blob *stream_wire_session(const struct stream_session *session);
-struct blob *stream_wire_stamp(const struct stamp *stamp, bool with_source); /* the source: see wire/stamp.h */
+/* STORED if the stamp has that time, otherwise STAMP. The source: see wire/stamp.h. */
+struct blob *stream_wire_stamp(const struct stamp *stamp, bool with_source);
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
 struct blob *stream_wire_exposed(uint64_t position);
 struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count);

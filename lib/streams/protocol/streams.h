@@ -57,6 +57,7 @@
  * From the leader of a replicated stream (leader.h):
  *
  *     P -> C  DAMAGED   [29, sequence, count]      the consumer needs these records next, and no replica has them
+ *     P -> C  STORED    [47, produced, again?, origin, stored]     instead of STAMP, to a peer with SKILL_V0_9
  *
  * For ordered groups (member_lease.h):
  *

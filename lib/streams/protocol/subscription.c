@@ -336,7 +336,11 @@ struct blob *subscription_report_fields(struct subscription *subscription, struc
 
 static struct blob *stamp_message(const struct subscription *subscription)
 {
-	return stream_wire_stamp(&subscription->stamp, stream_link_has_extensions(subscription->link));
+	struct stamp stamp = subscription->stamp;
+
+	if (!(subscription->link->skills & SKILL_V0_9))
+		stamp.stored = 0;
+	return stream_wire_stamp(&stamp, stream_link_has_extensions(subscription->link));
 }
 
 static bool queue_takes(const struct subscription *subscription, const struct offer *offer)

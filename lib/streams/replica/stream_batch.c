@@ -149,7 +149,8 @@ bool stream_batch_equal(struct stream_batch a, struct stream_batch b, struct ran
 
 struct stamp stream_batch_stamp(const struct stream_batch *batch)
 {
-	return (struct stamp){batch->produced, batch->origin.size > 0 ? blob_copy(batch->origin) : NULL, batch->again};
+	return (struct stamp){batch->produced, batch->origin.size > 0 ? blob_copy(batch->origin) : NULL, batch->again,
+		batch->written};
 }
 
 bool stream_page_is_valid(struct bytes page)

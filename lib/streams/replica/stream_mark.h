@@ -20,7 +20,7 @@ struct stream_mark {
 	struct bytes name; /* borrowed */
 	uint64_t number; /* 0: the publisher has no mark */
 	uint64_t run; /* 0: it is a publisher's, or an operator has set it */
-	uint64_t checksum; /* with a run: of the source's record before the number (records/resume_cursor.h); 0: none */
+	uint64_t checksum; /* with a run: of the source's record before the number (stage/stage_input.h); 0: none */
 };
 
 /* Differs between two marks with one number whose stages have read different records. */

@@ -240,6 +240,8 @@ static void say_stream_accounting(void)
 	say("streams", STREAM_HOLD, stream_wire_hold(true), read_stream);
 	say("streams", STREAM_IDLE, stream_wire_idle(IDLE_BACKOFF), read_stream);
 	say("streams", STREAM_POSTPONE, stream_wire_postpone(300, 999), read_stream);
+	stamp.stored = 1764000000098;
+	say("streams", STREAM_STORED, stream_wire_stamp(&stamp, false), read_stream);
 	stamp_drop(&stamp);
 }
 

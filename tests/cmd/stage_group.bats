@@ -61,6 +61,16 @@ continues_sample() {
 	target_has 'a c'
 }
 
+restores_sample() {
+	use_sample_network stored
+	serve in all
+	serve out all
+	stream info in
+	stream info out
+	mosaik-backup restore stage.mosaik --all -w "$(scaled 60)"
+	continues_sample
+}
+
 @test "the stored sample opens, and its stage continues" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-1.tar.gz"
 	use_sample_network stored
@@ -77,13 +87,20 @@ continues_sample() {
 	continues_sample
 }
 
-@test "a stage continues after a restore of both streams" {
-	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-1.tar.gz" stage.mosaik
+@test "a stage continues from a stored mark whose checksum covers the time of storage" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-3.tar.gz"
 	use_sample_network stored
 	serve in all
 	serve out all
-	stream info in
-	stream info out
-	mosaik-backup restore stage.mosaik --all -w "$(scaled 60)"
 	continues_sample
+}
+
+@test "a restore of both streams keeps the time of storage that the mark covers" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-3.tar.gz" stage.mosaik
+	restores_sample
+}
+
+@test "a stage continues after a restore of both streams" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-1.tar.gz" stage.mosaik
+	restores_sample
 }

@@ -83,7 +83,9 @@ static void report_refusal(const struct into_program *program, const struct stag
 	else if (answer->verdict == STAGE_FORKED && program->stage.mark.offset == 0)
 		report_missing_mark(program);
 	else if (answer->verdict == STAGE_FORKED)
-		report("rolled-back", nullptr,
+		report("rolled-back",
+			(const char *const[]){"if another network has a stage with the same names, use another --as instead",
+				nullptr},
 			"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
 			" whose output is in '%s'; choose where to continue, and run %s in the target's network",
 			source, program->stage.mark.offset, target,

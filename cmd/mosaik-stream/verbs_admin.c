@@ -40,7 +40,7 @@ static void refuse_rewind(const char *stream, const char *group, const struct co
 	snprintf(number, sizeof number, "%" PRIu64, admin->offset);
 	report("offset", NULL,
 		"consumer group '%s' belongs to a stage, and stream '%s' has the output of those records. "
-		"To append it again, run %s",
+		"To append it again, run %s in that stream's network",
 		group, target, ADVICE("mosaik stream reset-mark %s %s %s", target, mark, number));
 }
 

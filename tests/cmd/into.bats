@@ -333,3 +333,23 @@ end() { kill "$pid" && status_of "$pid"; }
 	run -76 mosaik consume --as s --into out -w "$(scaled 40)s" r
 	[[ $output == *end-upgrade* ]]
 }
+
+@test "a chain continues after a restore in which the last target is ahead of its source" {
+	first() { mosaik consume --as s --into middle in "$@"; }
+	second() { mosaik consume --as s --into out middle "$@"; }
+	streams middle
+	seq 6 | publish
+	first -c 2
+	second -c 2
+	mosaik backup save ./early in middle
+	first -c 2
+	second -c 2
+	mosaik backup save ./late out
+	for name in in middle out; do mosaik stream destroy "$name" --force; done
+	for backup in early late; do mosaik backup restore "./$backup" --all --create -w "$(scaled 60)"; done
+	run -65 second -c 2
+	first -c 4
+	mosaik stream reset-mark out s@middle 4
+	second -c 2
+	has_records '1 2 3 4 5 6'
+}

@@ -31,6 +31,7 @@ enum stage_sim_counter {
 	STAGE_SEEN_RESETS,
 	STAGE_SEEN_RECOVERIES,
 	STAGE_SEEN_RESTORES,
+	STAGE_SEEN_DISK_ROLLBACKS,
 	STAGE_SEEN_FORKS,
 	STAGE_SEEN_MISSES,
 	STAGE_SEEN_COMPLETE,
@@ -39,12 +40,13 @@ enum stage_sim_counter {
 
 struct model_record {
 	uint64_t value;
+	msec stored; /* differs for each append */
 	size_t writer; /* the stage; STAGE_SIM_STAGES: a publisher */
 };
 
 /* The records of one run, from offset 0, including deleted ones. They are only ever appended. */
 struct model_run {
-	uint64_t number;
+	uint64_t number; /* after a rollback of the disks, that of its parent */
 	struct model_run *parent; /* NULL: none */
 	uint64_t base; /* the number of records that it has from its parent */
 	struct queue records; /* struct model_record */
@@ -82,6 +84,7 @@ struct model_stream {
 	size_t log_floor; /* a recovery keeps at least so many entries */
 	struct model_backup backup;
 	bool is_work_queue;
+	bool had_disk_rollback;
 	uint64_t term;
 	struct streams *node;
 	struct outbox out;
@@ -162,6 +165,7 @@ void model_stream_put_records(const struct model_stream *stream, struct range ra
 /* Returns false if the group does not exist. The caller frees out->records. */
 bool model_stream_read_group(const struct model_stream *stream, const struct id *name, struct group_checkpoint *out);
 void model_stream_depose(struct model_stream *stream); /* some of the proposed commands are lost */
+void model_stream_roll_back_disks(struct model_stream *stream); /* like a recovery, but the run keeps its number */
 void model_stream_recover(struct model_stream *stream); /* from a replica that lacks the end of the log */
 void model_stream_save(struct model_stream *stream);
 void model_stream_overtake_backup(struct model_stream *stream); /* its records are saved only now */

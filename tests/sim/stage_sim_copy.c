@@ -167,7 +167,12 @@ static void feed(struct stage_copy *copy)
 		fact.count = extents->first - fact.sequence;
 	} else if (fact.sequence < extents->next) {
 		fact.kind = CONSUMER_BATCH;
-		fact.count = fact.span = u64_min(1 + stage_sim_draw(copy->world, 8), extents->next - fact.sequence);
+		uint64_t most = u64_min(1 + stage_sim_draw(copy->world, 8), extents->next - fact.sequence);
+
+		fact.stamp.stored = model_run_record(source->view.run, fact.sequence)->stored;
+		while (fact.count < most &&
+			model_run_record(source->view.run, fact.sequence + fact.count)->stored == fact.stamp.stored)
+			fact.span = ++fact.count;
 		model_stream_put_records(source, (struct range){fact.sequence, fact.sequence + fact.count}, &records);
 		fact.message = blob_from_buffer(&records);
 		fact.records = blob_bytes(fact.message);

@@ -101,20 +101,20 @@ void stage_sim_check_append(struct stage_world *world, const struct model_stage 
 {
 	struct stage_mark mark = mark_of(world, stage)->mark;
 	struct model_run *const *run = stage->source->runs.item;
-	size_t n = 0;
+	bool matches = false;
 
-	while (n < stage->source->runs.count && run[n]->number != mark.run)
-		n++;
-	stage_sim_expect(world,
-		n < stage->source->runs.count && mark.offset <= run[n]->records.count &&
-			has_output_of(world, stage, run[n], mark.offset),
-		"a target differs from the filter of its source");
+	for (size_t n = 0; n < stage->source->runs.count && !matches; n++)
+		matches = run[n]->number == mark.run && mark.offset <= run[n]->records.count &&
+			has_output_of(world, stage, run[n], mark.offset);
+	stage_sim_expect(world, matches, "a target differs from the filter of its source");
 }
 
 static bool source_continues(const struct model_stage *stage, struct stage_mark mark)
 {
 	uint64_t shared = stage->source->view.next;
 
+	if (stage->source->had_disk_rollback) /* the mark's number no longer names one history */
+		return false;
 	for (const struct model_run *run = stage->source->view.run; run; run = run->parent) {
 		if (run->number == mark.run)
 			return mark.offset <= shared;

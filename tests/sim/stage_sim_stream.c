@@ -60,11 +60,12 @@ static void add_records(struct model_stream *stream, struct stream_batch batch, 
 {
 	struct buffer plain = {};
 	struct bytes record;
+	msec stored = (msec)++stream->world->tickets;
 
 	ASSERT(stream_batch_decompress(&batch, &plain));
 	for (; records_next(&batch.records, &record); stream->view.next++)
 		*(struct model_record *)queue_put(&stream->view.run->records,
-			sizeof(struct model_record)) = (struct model_record){bytes_get_be64(record.data), writer};
+			sizeof(struct model_record)) = (struct model_record){bytes_get_be64(record.data), stored, writer};
 	buffer_fini(&plain);
 }
 
@@ -300,6 +301,10 @@ static void replay(struct model_stream *stream, size_t kept)
 	for (size_t n = 0; n < kept; n++)
 		(void)apply(stream, entry[n].term, blob_bytes(entry[n].command));
 	stream->view = kept > 0 ? entry[kept - 1].view : (struct model_view){};
+}
+
+static void start_run(struct model_stream *stream)
+{
 	struct stream_command start = {STREAM_START_RUN, .retention = STREAM_KEEP_ALL};
 
 	start.retention.deletes_finished = stream->is_work_queue;
@@ -307,11 +312,25 @@ static void replay(struct model_stream *stream, size_t kept)
 	model_stream_commit(stream, &start);
 }
 
+static void lose_entries(struct model_stream *stream, uint64_t most)
+{
+	replay(stream,
+		stream->log.count - stage_sim_draw(stream->world, 1 + u64_min(stream->log.count - stream->log_floor, most)));
+}
+
+void model_stream_roll_back_disks(struct model_stream *stream)
+{
+	lose_entries(stream, 6);
+	begin_run(stream, stream->view.run->number);
+	stream->had_disk_rollback = true;
+	stream->world->count[STAGE_SEEN_DISK_ROLLBACKS]++;
+	stage_sim_log(stream->world, "disk rollback of stream", number_of(stream), stream->view.next);
+}
+
 void model_stream_recover(struct model_stream *stream)
 {
-	size_t lost = stage_sim_draw(stream->world, 1 + u64_min(stream->log.count - stream->log_floor, 24));
-
-	replay(stream, stream->log.count - lost);
+	lose_entries(stream, 24);
+	start_run(stream);
 	stream->world->count[STAGE_SEEN_RECOVERIES]++;
 	stage_sim_log(stream->world, "recovery of stream", number_of(stream), stream->view.next);
 }
@@ -347,6 +366,7 @@ void model_stream_restore(struct model_stream *stream)
 	const struct id id = {{1}};
 
 	replay(stream, 0);
+	start_run(stream);
 	stream->view = backup->view;
 	model_stream_commit(stream, &(struct stream_command){STREAM_RESTORE_BEGIN, id, .offset = saved.first});
 	model_stream_put_records(stream, saved, &records);
@@ -378,6 +398,7 @@ void model_stream_init(struct model_stream *stream, struct stage_world *world, b
 	*stream = (struct model_stream){.world = world, .is_work_queue = is_work_queue, .log_floor = 1};
 	stream->node = streams_new(&(struct streams_options){.seed = rng_next(&world->rng)}, world->now);
 	replay(stream, 0);
+	start_run(stream);
 }
 
 void model_stream_fini(struct model_stream *stream)

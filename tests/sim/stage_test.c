@@ -24,8 +24,8 @@ static constexpr msec FAULTS_UNTIL = 20000;
 static constexpr msec FINISH_WITHIN = 120000;
 
 static const char *const counter_name[STAGE_SIM_COUNTERS] = {"appends", "refused appends", "standbys", "returns to a mark",
-	"halved outputs", "dismissed records", "reset marks", "recoveries", "restores", "stops at a fork", "stops at a gap",
-	"complete stages"};
+	"halved outputs", "dismissed records", "reset marks", "recoveries", "restores", "disk rollbacks", "stops at a fork",
+	"stops at a gap", "complete stages"};
 
 /* The source and the target of each stage: a chain, a merge, and two paths into one stream. */
 static const size_t layouts[][STAGE_SIM_STAGES][2] = {
@@ -36,7 +36,7 @@ static const size_t layouts[][STAGE_SIM_STAGES][2] = {
 
 /* What a seed enables, besides crashes, elections and partitions. */
 struct swarm {
-	bool rolls_back[STAGE_SIM_STREAMS]; /* by a recovery or a restore */
+	bool rolls_back[STAGE_SIM_STREAMS]; /* by a recovery, a restore or a copy of the disks */
 	bool trims, skips, resets;
 };
 
@@ -142,8 +142,15 @@ static void tend(struct stage_world *world, const struct swarm *swarm, struct mo
 static void roll_back(struct stage_world *world, const struct swarm *swarm, struct model_stream *stream)
 {
 	bool restores = stream->backup.view.run && one_in(world, 2);
+	/* These three can remove the record that shows a rollback of the disks, or skip the comparison. */
+	bool hides_disk_rollback = swarm->trims || swarm->skips || swarm->resets;
 
-	(restores ? model_stream_restore : model_stream_recover)(stream);
+	if (restores)
+		model_stream_restore(stream);
+	else if (!hides_disk_rollback && one_in(world, 2))
+		model_stream_roll_back_disks(stream);
+	else
+		model_stream_recover(stream);
 	for (struct model_stage *stage = world->stage; stage < world->stage + STAGE_SIM_STAGES; stage++) {
 		stage->may_fork |= stage->source == stream;
 		stage->may_miss |= (stage->source->is_work_queue || swarm->trims) &&

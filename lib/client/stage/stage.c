@@ -59,6 +59,13 @@ static void resubscribe(struct stage *stage)
 	subscribe(stage);
 }
 
+void stage_check_source(struct stage *stage)
+{
+	stage->is_mark_unchecked = true;
+	if (stage->flow != STAGE_HALTED)
+		resubscribe(stage);
+}
+
 void stage_start_flow(struct stage *stage, const struct stage_answer *answer)
 {
 	ASSERT(stage->flow == STAGE_HALTED);

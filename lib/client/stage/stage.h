@@ -102,7 +102,7 @@ struct stage_reporter {
 	enum stage_activity activity; /* of the last report */
 	msec sent_at, due_at;
 	uint64_t reports, answers;
-	uint64_t revision;
+	uint64_t revision, tenure;
 	enum stage_verdict verdict; /* the last one that describes the group */
 	bool is_accepted; /* the last answer has accepted a mark, of which `mark` is a successor by our own appends */
 	uint64_t first; /* the source's oldest offset when the flow started */
@@ -137,7 +137,7 @@ struct stage {
 
 	struct stage_mark mark; /* the target's, as far as the stage knows */
 	uint64_t mark_checksum; /* of the source's record before it; 0: unknown */
-	bool is_mark_unchecked; /* another process has stored it, and no subscription has compared that record yet */
+	bool is_mark_unchecked; /* no subscription has compared that record, or a later one, in reporter.tenure */
 	uint64_t position; /* the offset of the first batch; at least that of the mark */
 	uint64_t run; /* of the source, in which the input is read */
 	uint64_t damaged_at; /* the offset of a record that no replica has; UINT64_MAX: none */

@@ -48,6 +48,7 @@ static inline msec stage_if_future(const struct stage *stage, msec at)
 
 /* stage.c */
 void stage_start_flow(struct stage *stage, const struct stage_answer *answer); /* it is halted; criteria are set */
+void stage_check_source(struct stage *stage); /* the mark is unchecked until a new subscription has compared a record */
 void stage_halt(struct stage *stage); /* may be repeated */
 void stage_finish(struct stage *stage, int status); /* the first status is kept */
 void stage_fail(struct stage *stage, int status, struct stage_notice notice); /* also replaces a status of 0 or 1 */

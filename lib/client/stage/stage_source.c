@@ -52,7 +52,7 @@ void stage_source_turn(struct stage *stage)
 		.target = stage->options.target,
 		.revision = reporter->revision,
 		.mark = stage->mark,
-		.is_unchecked = stage->is_mark_unchecked,
+		.checked_in = stage->is_mark_unchecked ? 0 : reporter->tenure,
 		.activity = activity_of(stage),
 		.failure = WORK_FAILURE(-1)};
 	struct buffer body = {};
@@ -180,8 +180,12 @@ static void on_answer(struct stage *stage, const struct stage_answer *answer)
 
 	reporter->answers++;
 	reporter->is_accepted = answer->verdict <= STAGE_MISSED;
-	if (answer->verdict <= STAGE_FORKED)
+	if (answer->verdict <= STAGE_FORKED) {
 		reporter->revision = answer->revision;
+		if (answer->tenure != reporter->tenure)
+			stage_check_source(stage);
+		reporter->tenure = answer->tenure;
+	}
 	if (answer->verdict == STAGE_READ_MARK || answer->verdict == STAGE_REPEAT) {
 		stage_source_report_within(stage, answer->verdict == STAGE_REPEAT ? REPEAT_AFTER : 0);
 		return;

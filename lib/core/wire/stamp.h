@@ -21,7 +21,7 @@ struct stamp {
 	msec produced;       /* when the first producer read the records, in msec since 1970; 0: unknown */
 	struct blob *origin; /* the first producer's peer id, then its host name; NULL: the producer that sends the records */
 	bool again;          /* the records were marked as redelivered when a collector stored them */
-	msec stored;         /* when the replicated stream that sends the records stored them; 0: unknown. Copies get a new one */
+	msec stored; /* when the replicated stream that sends the records stored them; 0: unknown. Copies get a new one */
 };
 
 /* A stamp that applies from offset `first` up to the next span. */
@@ -31,7 +31,7 @@ struct stamp_span {
 };
 
 struct stamp stamp_keep(const struct stamp *stamp); /* a copy with its own reference */
-void stamp_drop(struct stamp *stamp);               /* leaves it zeroed */
+void stamp_drop(struct stamp *stamp); /* leaves it zeroed */
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
 /* Returns a new value for `origin`. host: at most ENTRY_HOST_MAX bytes; NULL: unknown. */

@@ -6,15 +6,15 @@
 #include "streams/ledger/checkpoint.h"
 
 #define REPORT_KIND 48 /* it differs from the kinds of group_operation.h and stream_lease.h */
-#define REPORT_FIELDS 19 /* without is_unchecked */
-#define ANSWER_FIELDS 10
+#define REPORT_FIELDS 20
+#define ANSWER_FIELDS 11
 #define START_MAX (UINT64_C(1) << 60) /* an offset, or msec */
 
 bool stage_report_is(struct bytes body)
 {
 	struct cbor in;
 
-	return cbor_init_list(&in, body, REPORT_FIELDS + 1) > 0 && cbor_uint(&in) == REPORT_KIND;
+	return cbor_init_list(&in, body, REPORT_FIELDS) > 0 && cbor_uint(&in) == REPORT_KIND;
 }
 
 bool stage_target_is_valid(struct bytes target)
@@ -26,7 +26,7 @@ void stage_report_encode(const struct stage_report *report, struct buffer *out)
 {
 	const struct stream_claim *claim = &report->claim;
 
-	cbor_put_array(out, REPORT_FIELDS + report->is_unchecked);
+	cbor_put_array(out, REPORT_FIELDS);
 	cbor_put_uint(out, REPORT_KIND);
 	cbor_put_id(out, &claim->group);
 	cbor_put_uint(out, claim->holder);
@@ -43,8 +43,7 @@ void stage_report_encode(const struct stage_report *report, struct buffer *out)
 	cbor_put_uint(out, report->activity);
 	cbor_put_uint(out, report->failed_offset);
 	stream_failure_put(out, &report->failure);
-	if (report->is_unchecked)
-		cbor_put_bool(out, true);
+	cbor_put_uint(out, report->checked_in);
 }
 
 enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
@@ -53,7 +52,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 	struct stream_claim *claim = &read.claim;
 	struct cbor in;
 
-	size_t fields = cbor_init_list(&in, encoded, REPORT_FIELDS + 1);
+	cbor_init_array(&in, encoded, REPORT_FIELDS);
 	uint64_t kind = cbor_uint(&in);
 
 	claim->group = cbor_id(&in);
@@ -71,9 +70,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 	read.activity = (enum stage_activity)cbor_uint_up_to(&in, STAGE_LEAVES);
 	read.failed_offset = cbor_uint(&in);
 	read.failure = stream_failure_get(&in);
-	read.is_unchecked = fields > REPORT_FIELDS;
-	if (read.is_unchecked && !cbor_bool(&in))
-		cbor_fail(&in);
+	read.checked_in = cbor_uint(&in);
 	if (cbor_end(&in) != OK || kind != REPORT_KIND || claim->holder == 0 || !card_is_name(claim->label) ||
 		!checkpoint_is_filter(claim->criteria) || !stage_target_is_valid(read.target))
 		return ERROR_MALFORMED;
@@ -84,7 +81,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 void stage_answer_encode(const struct stage_answer *answer, struct buffer *out)
 {
 	const uint64_t number[] = {answer->verdict, answer->revision, answer->run, answer->offset, answer->attempts,
-		(uint64_t)answer->wait, answer->first, answer->next};
+		(uint64_t)answer->wait, answer->first, answer->next, answer->tenure};
 
 	cbor_put_array(out, ANSWER_FIELDS);
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
@@ -107,6 +104,7 @@ enum error stage_answer_decode(struct bytes encoded, struct stage_answer *out)
 	read.wait = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
 	read.first = cbor_uint_up_to(&in, INT64_MAX);
 	read.next = cbor_uint_up_to(&in, INT64_MAX);
+	read.tenure = cbor_uint(&in);
 	read.criteria = cbor_bytes(&in);
 	read.target = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || !checkpoint_is_filter(read.criteria) ||

@@ -4,10 +4,9 @@
  * A report is the body of a replica/stream_request.h, and needs SKILL_V0_9. It may arrive late, or more than once.
  *
  *      report   [48, group, holder, label, start, start value, criteria, mode, backoff, target, revision, run, offset,
- *                activity, failed offset, status + 1, is_rejected, delay or null, error, is_unchecked]
- *      answer   [verdict, revision, run, offset, attempts, wait, first, next, criteria, target]
+ *                activity, failed offset, status + 1, is_rejected, delay or null, error, checked in]
+ *      answer   [verdict, revision, run, offset, attempts, wait, first, next, tenure, criteria, target]
  *
- * `is_unchecked` is left out if it is false.
  * Only the mark in the target (STREAM_APPEND_STAGED) prevents duplicates. The lease merely saves the work of a second copy.
  */
 #ifndef LEDGER_STAGE_WIRE_H
@@ -45,7 +44,7 @@ struct stage_report { /* its bytes are borrowed */
 	uint64_t revision; /* of the last answer; 0: none */
 	/* Read from the target after that answer. If that answer accepted a mark, also that mark or a later own append. */
 	struct stage_mark mark;
-	bool is_unchecked; /* the stage has yet to compare the record before the mark with the mark's checksum */
+	uint64_t checked_in; /* the tenure in which a subscription has shown that the source has the mark's records; 0: none */
 	enum stage_activity activity;
 	/* STAGE_HAS_FAILED. It counts only at the group's offset, so first move the mark over the records before it. */
 	uint64_t failed_offset;
@@ -80,6 +79,7 @@ struct stage_answer { /* its bytes are borrowed */
 	uint64_t attempts; /* that this record has failed; if there are any, it runs alone */
 	msec wait;
 	uint64_t first, next; /* the source's retained offsets */
+	uint64_t tenure; /* random and not 0, and new with each leader. Unlike a term, it does not recur after a rollback */
 	struct bytes criteria; /* the group's filter, which the stage applies; empty: none */
 	struct bytes target; /* the group's */
 };

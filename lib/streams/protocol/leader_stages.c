@@ -14,8 +14,8 @@
  *          and the target then has the mark under the old name.
  *      G7  A mark of the present run proves a rollback of all hosts if it is beyond the end, or comes with a revision that the
  *          group has not reached. New records would hide that, so the group then accepts only a mark that an operator has set.
- *      G8  An unchecked mark does not advance the position while the record before it is retained. A work queue would delete
- *          the records that show a rollback.
+ *      G8  A mark that was not checked in this leader's tenure does not advance the position while the record before it is
+ *          retained. A work queue would delete the records that show a rollback.
  */
 #include "streams/protocol/leader.h"
 
@@ -34,6 +34,7 @@ struct stage_call {
 
 struct crew_stage {
 	struct checkpoint_stage stored; /* its target is the one below */
+	uint64_t tenure; /* see struct stage_answer */
 	msec lease_until;
 	msec stalled_since; /* the holder has had records, and has not moved the mark */
 	bool is_running; /* the holder may have a batch in flight */
@@ -51,6 +52,7 @@ void crew_stage_restore(struct crew *crew, msec now, const struct checkpoint_sta
 	memcpy(stage->target, stored->target.data, stored->target.size);
 	stage->stored = *stored;
 	stage->stored.target.data = stage->target;
+	stage->tenure = rng_next(&crew->producer->streams->keys) | 1;
 	stage->lease_until = now + STAGE_LEASE;
 	stage->stalled_since = now;
 	stage->is_running = stored->holder != 0;
@@ -288,9 +290,10 @@ static bool accepts_mark(const struct crew *crew, struct stage_mark mark)
 /* G8 */
 static bool awaits_check(const struct crew *crew, const struct stage_report *report)
 {
+	const struct crew_stage *stage = crew->stage;
 	struct stage_mark mark = report->mark;
 
-	return report->is_unchecked && mark.run != 0 && mark.offset > crew->stage->stored.confirmed.offset &&
+	return report->checked_in != stage->tenure && mark.run != 0 && mark.offset > stage->stored.confirmed.offset &&
 		mark.offset > u64_max(position_of(crew), producer_first(crew->producer));
 }
 
@@ -352,7 +355,8 @@ static struct stage_answer describe(const struct crew *crew, msec now, enum stag
 		.attempts = record != NULL ? record->attempts : 0,
 		.wait = account_next_due(crew->account, &due) != NULL ? msec_max(due - now, 0) : 0,
 		.first = producer_first(producer),
-		.next = producer->next};
+		.next = producer->next,
+		.tenure = crew->stage->tenure};
 }
 
 bool leader_report_stage(struct producer *producer, msec now, uint64_t request, const struct stage_report *report,

@@ -66,7 +66,8 @@ static void a_part_merges_batches_and_keeps_their_stamps(void **state)
 {
 	struct journal_scene *scene = *state;
 	struct blob *origin = stamp_origin_new(&scene->options.stream, "web-1");
-	const struct stamp stamp[] = {{7, NULL, false}, {8, origin, false}, {8, origin, false}, {8, origin, true}};
+	const struct stamp stamp[] = {{.produced = 7}, {8, .origin = origin}, {8, .origin = origin},
+		{8, origin, .again = true}};
 	const size_t distinct[] = {0, 1, 3};
 	struct journal_part part;
 

@@ -85,6 +85,7 @@ static struct stage_report report_of(const struct bench *bench, uint64_t holder,
 	return (struct stage_report){.claim = {group, holder, .label = bytes_of_text("g")},
 		.target = bytes_of_text("out"),
 		.revision = bench->answer.revision,
+		.checked_in = bench->answer.tenure,
 		.activity = activity,
 		.failure = WORK_FAILURE(1)};
 }
@@ -252,6 +253,20 @@ static void a_running_stage_detects_a_rollback_that_new_records_hide(void **stat
 	assert_int_equal(send_report(bench, report), STAGE_FORKED);
 }
 
+static void a_mark_that_was_checked_under_another_leader_moves_nothing(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 1, STAGE_IS_BUSY);
+
+	report.mark = (struct stage_mark){RUN, 5};
+	elect(bench);
+	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+	assert_int_equal(bench->answer.offset, 0);
+	report.checked_in = bench->answer.tenure;
+	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+	assert_int_equal(bench->answer.offset, 5);
+}
+
 static void the_group_refuses_claims_and_other_targets(void **state)
 {
 	struct bench *bench = *state;
@@ -277,6 +292,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_stage_that_moves_no_mark_is_reported, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(after_a_rollback_only_a_reset_mark_is_accepted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_running_stage_detects_a_rollback_that_new_records_hide, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_mark_that_was_checked_under_another_leader_moves_nothing, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_group_refuses_claims_and_other_targets, set_up, tear_down),
 	};
 

@@ -139,21 +139,58 @@ static int read_store(struct saver *saver, struct remote *remote, struct backup_
 	return step == BACKUP_SAVE_MALFORMED ? remote_malformed() : EXIT_YES;
 }
 
-/* Returns the exit status or NOT_ADMITTED. A missing key is not reported yet. */
-static int save_store(struct saver *saver, const struct backup_target *store)
+/* Returns the outcome of a store for the exit status of its requests. */
+static int outcome_of(const struct saver *saver, int status)
+{
+	if (status == EXIT_REFUSED)
+		return NOT_ADMITTED;
+	return status == EXIT_DEADLINE && !saver->settings->common.has_timeout ? EXIT_UNAVAILABLE : status;
+}
+
+/* Returns NULL, and sets *outcome to the exit status or NOT_ADMITTED, if it fails. A missing key is not reported yet. */
+static struct remote *open_store(struct saver *saver, const struct backup_target *store, struct store_link *link, int *outcome)
 {
 	const struct texts *keys = &saver->settings->keys;
-	struct backup_save save = {.writer = &saver->writer, .store = {.shape = store->shape, .id = store->id}};
-	struct store_link link = {.wanted = {.waiting = WAITS_FOR_FAILOVER, .hides_wrong_key = true}};
+
+	*link = (struct store_link){.wanted = {.waiting = WAITS_FOR_FAILOVER, .hides_wrong_key = true}};
+	struct remote *remote = store_open(saver->settings, store, link, outcome);
+
+	if (!remote && link->wanted.is_ticket_refused)
+		*outcome = NOT_ADMITTED;
+	for (size_t i = 0; remote && i < keys->count; i++)
+		saver->is_key_used[i] |= keys->text[i] == link->wanted.key_path;
+	return remote;
+}
+
+/* Returns the exit status or NOT_ADMITTED. */
+static int find_stages(struct saver *saver, struct backup_order *order, size_t source)
+{
+	struct backup_store stream = {.shape = order->store[source].shape};
+	struct store_link link;
 	int status = EXIT_YES;
-	struct remote *remote = store_open(saver->settings, store, &link, &status);
+	struct remote *remote = open_store(saver, &order->store[source], &link, &status);
 
 	if (!remote)
-		return link.wanted.is_ticket_refused ? NOT_ADMITTED : status;
+		return status;
+	status = read_settings(saver, remote, &stream);
+	if (status == EXIT_YES)
+		status = streams_find_stages(&saver->settings->common, remote, order, source,
+			stream.settings.keep.deletes_finished);
+	return outcome_of(saver, remote_free(remote, status));
+}
+
+/* Returns the exit status or NOT_ADMITTED. */
+static int save_store(struct saver *saver, const struct backup_target *store)
+{
+	struct backup_save save = {.writer = &saver->writer, .store = {.shape = store->shape, .id = store->id}};
+	struct store_link link;
+	int status = EXIT_YES;
+	struct remote *remote = open_store(saver, store, &link, &status);
+
+	if (!remote)
+		return status;
 	memcpy(save.store.name, store->name, sizeof store->name);
 	save.store.key = store_key_fingerprint(saver->settings, link.wanted.key_path);
-	for (size_t i = 0; i < keys->count; i++)
-		saver->is_key_used[i] |= keys->text[i] == link.wanted.key_path;
 	status = check_histories(saver, remote, &save.store);
 	if (status == EXIT_YES)
 		status = read_settings(saver, remote, &save.store);
@@ -168,9 +205,7 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 		saved->store = memory_grow(saved->store, &saver->saved_capacity, saved->count + 1, sizeof *saved->store);
 		saved->store[saved->count++] = save.store;
 	}
-	if (status == EXIT_REFUSED)
-		return NOT_ADMITTED;
-	return status == EXIT_DEADLINE && !saver->settings->common.has_timeout ? EXIT_UNAVAILABLE : status;
+	return outcome_of(saver, status);
 }
 
 /* Returns the exit status. */
@@ -200,12 +235,27 @@ static bool is_named(const struct texts *names, const struct backup_target *stor
 	return names->count == 0;
 }
 
-static bool includes_stream(const struct texts *names, const struct listed_stores *stores)
+static size_t count_streams(const struct texts *names, const struct listed_stores *stores)
 {
+	size_t count = 0;
+
 	for (size_t i = 0; i < stores->count; i++)
-		if (stores->store[i].shape.kind == BACKUP_STREAM && is_named(names, &stores->store[i]))
-			return true;
-	return false;
+		count += stores->store[i].shape.kind == BACKUP_STREAM && is_named(names, &stores->store[i]);
+	return count;
+}
+
+/* Returns the result of backup_order_finish. Sets the outcome of each store that is to be saved to EXIT_YES. */
+static size_t *plan_order(struct saver *saver, const struct texts *names, const struct listed_stores *stores, int *outcome)
+{
+	struct backup_order order = {stores->store, .count = stores->count};
+	bool may_have_stages = count_streams(names, stores) > 1;
+
+	for (size_t i = 0; i < stores->count; i++) {
+		outcome[i] = is_named(names, &stores->store[i]) ? EXIT_YES : NOT_TRIED;
+		if (outcome[i] == EXIT_YES && may_have_stages && stores->store[i].shape.kind == BACKUP_STREAM)
+			outcome[i] = find_stages(saver, &order, i);
+	}
+	return backup_order_finish(&order);
 }
 
 /* outcome: for each listed store, its exit status or NOT_TRIED. */
@@ -251,15 +301,18 @@ static int save_stores(struct saver *saver, const struct texts *names, struct li
 {
 	int status = report_unlisted(saver->settings, names, stores);
 	int *outcome = memory_new((stores->count + 1) * sizeof *outcome);
+	size_t *order = plan_order(saver, names, stores, outcome);
 
-	if (includes_stream(names, stores))
+	if (count_streams(names, stores) > 0)
 		backup_writer_init_for_streams(&saver->writer);
 	else
 		backup_writer_init(&saver->writer);
-	for (size_t i = 0; i < stores->count; i++) {
+	for (size_t turn = 0; turn < stores->count; turn++) {
+		size_t i = order[turn];
 		const struct backup_target *store = &stores->store[i];
 
-		outcome[i] = saver->output_status == EXIT_YES && is_named(names, store) ? save_store(saver, store) : NOT_TRIED;
+		if (outcome[i] == EXIT_YES)
+			outcome[i] = saver->output_status == EXIT_YES ? save_store(saver, store) : NOT_TRIED;
 		if (outcome[i] == EXIT_YES || outcome[i] == NOT_TRIED || outcome[i] == EXIT_REFUSED)
 			continue;
 		report("not-saved", NULL, "%s '%s' is not in the backup", backup_kind_name(store->shape.kind), store->name);
@@ -267,6 +320,7 @@ static int save_stores(struct saver *saver, const struct texts *names, struct li
 	}
 	if (saver->output_status == EXIT_YES)
 		status = stores_worse(status, report_locked(saver, names, stores, outcome));
+	memory_free(order);
 	memory_free(outcome);
 	return status == EXIT_YES && saver->has_conflict ? EXIT_DATA : status;
 }

@@ -9,6 +9,7 @@
 #include "core/base/minmax.h"
 #include "core/wire/advice.h"
 #include "core/wire/skill.h"
+#include "streams/ledger/checkpoint.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
 #define RETRY_AFTER 200 /* msec */
@@ -67,6 +68,27 @@ static msec wall_of(const struct remote *remote)
 }
 
 /* ---- saving ---- */
+
+int streams_find_stages(const struct common *common, struct remote *remote, struct backup_order *order, size_t source,
+	bool is_work_queue)
+{
+	struct stream_query query = {.kind = STREAM_QUERY_NEXT_GROUP};
+	struct restore_reply reply;
+
+	while ((reply = send_query(common, remote, query, 0)).reason == OK && reply.result.size > 0) {
+		struct stream_checkpoint stored;
+		struct group_checkpoint group;
+
+		if (stream_checkpoint_decode(reply.result, &stored) != OK)
+			return remote_malformed();
+		query.id = stored.name;
+		if (checkpoint_decode(stored.bytes, &group) != OK)
+			continue;
+		backup_order_add_stage(order, source, is_work_queue, group.stage.target);
+		checkpoint_records_fini(&group.records);
+	}
+	return reply.reason == OK ? EXIT_YES : remote_outcome(remote, reply.reason);
+}
 
 static int report_save(const struct stream_save *save)
 {

@@ -2,11 +2,15 @@
 #ifndef BACKUP_STREAMS_H
 #define BACKUP_STREAMS_H
 
+#include "client/backup/backup_order.h"
 #include "client/backup/backup_stream.h"
 #include "cmd/mosaik-backup/output.h"
 #include "cmd/mosaik-backup/stores.h"
 #include "program/stdio/progress.h"
 
+/* Adds the stages that read the open stream, which is order->store[source]. */
+int streams_find_stages(const struct common *common, struct remote *remote, struct backup_order *order, size_t source,
+	bool is_work_queue);
 /* A failure of the output ends it early, and sets only *output_status. */
 int streams_save(const struct common *common, struct remote *remote, struct backup_save *section, struct backup_output *output,
 	int *output_status);

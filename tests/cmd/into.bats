@@ -353,3 +353,12 @@ end() { kill "$pid" && status_of "$pid"; }
 	second -c 2
 	has_records '1 2 3 4 5 6'
 }
+
+@test "a backup saves a target before its source, but after a work queue" {
+	streams finished
+	mosaik stream create work --keep unfinished -q
+	mosaik stream create-group in s --into out
+	mosaik stream create-group work s --into finished
+	mosaik backup save ./backup
+	[ "$(mosaik backup list ./backup -o name | xargs)" = 'work finished out in' ]
+}

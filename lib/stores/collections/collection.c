@@ -695,7 +695,7 @@ enum error collection_add_item(void *self, enum item_form form, struct bytes ite
 	struct parts parts = {.mask = collection->kind->mask};
 	struct buffer packed = {0};
 	struct bytes value;
-	struct cbor in;
+	__attribute__((uninitialized)) struct cbor in;
 	uint64_t tag = 0;
 	size_t count;
 

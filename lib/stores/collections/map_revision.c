@@ -134,12 +134,12 @@ void revision_strip_change(struct bytes encoded, struct buffer *out)
 
 enum error revision_add_item(void *self, struct bytes item)
 {
+	if (staging_add_item(self, item) == OK)
+		return OK;
 	struct collection *map = self;
 	uint64_t serial, base;
 	struct cbor in;
 
-	if (staging_add_item(self, item) == OK)
-		return OK;
 	cbor_init_array(&in, item, 3);
 	cbor_null(&in);
 	serial = cbor_uint_up_to(&in, INT64_MAX);

@@ -423,17 +423,18 @@ bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer 
 enum error staging_add_item(void *self, struct bytes item)
 {
 	struct collection *collection = self;
-	struct staging_upload received = {.parts = 0};
-	struct bytes carry;
-	bool is_committed;
 	enum error error;
-	struct cbor in;
 
 	if (collection->staging != NULL)
 		return collection_add_item(collection->staging->hidden.self, ITEMS_OF_BACKUP, item);
 	error = collection_add_item(self, ITEMS_OF_SNAPSHOT, item);   /* it refuses a head, which has more elements */
 	if (error == OK)
 		return OK;
+	struct staging_upload received = {.parts = 0};
+	struct bytes carry;
+	bool is_committed;
+	struct cbor in;
+
 	if (cbor_init_list(&in, item, SIZE_MAX) != HEAD_ELEMENTS)
 		return error;
 	received.id = cbor_id(&in);

@@ -444,10 +444,11 @@ bool known_stores_has_outage(const struct known_stores *known)
 void known_stores_observe_daemon(struct known_stores *known, msec now, const struct catalog *catalog)
 {
 	struct last_daemons *all = &known->last_daemons;
-	bool had_outage = known_stores_has_outage(known);
 
 	if (all->revision == catalog->revision)
 		return;
+	bool had_outage = known_stores_has_outage(known);
+
 	all->revision = catalog->revision;
 	for (struct last_daemon *last = all->daemon; last < all->daemon + LAST_DAEMONS_MAX; last++) {
 		if (last->state == LAST_DAEMON_GONE && !had_outage && now - last->gone_at >= LAST_DAEMON_SPAN)

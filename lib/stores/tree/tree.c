@@ -535,16 +535,15 @@ static void narrow(const struct tree_node *node, struct bytes key, size_t *low, 
 {
 	const struct tree_entry *sample;
 	uint32_t head = tree_key_head(key, node->skip);
-	size_t from = 0, to;
+	uint32_t from = 0, to = 0;
 
 	*low = 0;
 	*high = node->used;
 	/* Unlike a binary search, a scan loads its cache lines in parallel and mispredicts no comparison. */
-	for (size_t i = 0; i < node->used; i++)
-		from += node->key_head[i] < head;
-	to = from;
-	while (to < node->used && node->key_head[to] == head)
-		to++;
+	for (uint32_t i = 0; i < TREE_FANOUT; i++) { /* with a constant count, the compiler uses vector instructions */
+		from += (i < node->used) & (node->key_head[i] < head);
+		to += (i < node->used) & (node->key_head[i] <= head);
+	}
 	/* Every entry has the node's prefix. Prefer the entry that the caller compares next, which saves a cache miss. */
 	sample = slot_entry(node, from < to ? from : 0);
 	if (key.size < node->skip || (node->skip > 0 && memcmp(tree_entry_key(sample).data, key.data, node->skip) != 0))

@@ -3,7 +3,7 @@
 
 #include "core/base/memory.h"
 
-struct rule {
+struct precedence {
 	size_t earlier, later;
 };
 
@@ -18,13 +18,14 @@ void backup_order_add_stage(struct backup_order *order, size_t source, bool is_w
 {
 	for (size_t i = 0; i < order->count; i++)
 		if (order->store[i].shape.kind == BACKUP_STREAM && bytes_equal(bytes_of_text(order->store[i].name), target))
-			*(struct rule *)queue_put(&order->rules,
-				sizeof(struct rule)) = is_work_queue ? (struct rule){source, i} : (struct rule){i, source};
+			*(struct precedence *)queue_put(&order->rules, sizeof(struct precedence)) = is_work_queue
+				? (struct precedence){source, i}
+				: (struct precedence){i, source};
 }
 
 static void visit(struct sorting *sorting, size_t index)
 {
-	const struct rule *rule = sorting->rules->item;
+	const struct precedence *rule = sorting->rules->item;
 
 	if (sorting->is_visited[index])
 		return;

@@ -3,8 +3,6 @@
  */
 #include "streams/protocol/streams_internal.h"
 
-#include "mesh/discovery/catalog.h"
-
 /* At its limit, an ordered group has only records that others block. */
 static bool has_ready_records(const struct crew *crew)
 {
@@ -57,10 +55,7 @@ void crew_report_reason(struct subscription *worker, msec now, struct outbox *ou
 
 struct bytes crew_member_host(const struct subscription *worker)
 {
-	const struct catalog *catalog = worker->producer->streams->catalog;
-	const struct catalog_peer *peer = catalog != NULL ? catalog_find(catalog, &worker->link->peer) : NULL;
-
-	return bytes_of_text(peer != NULL && peer->entry->card.host != NULL ? peer->entry->card.host : "");
+	return bytes_of_text(worker->host);
 }
 
 void crew_list_running_hosts(const struct crew *crew, char list[HOST_LIST_SIZE])

@@ -308,6 +308,7 @@ struct subscription {
 	bool stops_at_end;                     /* the limit is from LIMIT_END */
 	uint64_t exposed;                      /* from EXPOSED */
 	struct stamp stamp;                    /* the last one sent */
+	char host[ENTRY_HOST_MAX + 1];         /* at its start; the catalog may drop a consumer before its last message arrives */
 	struct member_credit credit;           /* crew: limits held_count */
 	uint64_t given;                        /* so far */
 	uint64_t reached;                      /* the record behind the last that it was given, or where it was placed */
@@ -777,7 +778,7 @@ msec crew_delay_successor(struct crew *crew, msec now, struct outbox *out);
 /* consumer_group_reasons.c */
 enum idle_reason crew_idle_reason(const struct crew *crew);
 void crew_report_reason(struct subscription *worker, msec now, struct outbox *out); /* before a LEASE that answers RENEW */
-struct bytes crew_member_host(const struct subscription *worker); /* borrowed from the catalog; empty: unknown */
+struct bytes crew_member_host(const struct subscription *worker); /* borrowed; empty: unknown */
 void crew_list_running_hosts(const struct crew *crew, char list[HOST_LIST_SIZE]); /* those that a pause waits for */
 
 /* consumer_group_leases.c; the members of a group without order have no leases. */

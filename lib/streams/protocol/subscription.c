@@ -22,6 +22,7 @@
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "core/wire/limits.h"
+#include "mesh/discovery/catalog.h"
 #include "streams/records/compression.h"
 
 #define PATIENCE_SLICES 4
@@ -155,6 +156,16 @@ static void arm(struct subscription *subscription, msec now)
 	stream_timer_set(subscription->producer->streams, &subscription->timer, due);
 }
 
+static void copy_host(struct subscription *subscription)
+{
+	const struct catalog *catalog = subscription->producer->streams->catalog;
+	const struct catalog_peer *peer = catalog != NULL ? catalog_find(catalog, &subscription->link->peer) : NULL;
+	const char *host = peer != NULL ? peer->entry->card.host : NULL;
+
+	if (host != NULL)
+		memcpy(subscription->host, host, strnlen(host, ENTRY_HOST_MAX));
+}
+
 struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
 	struct subscription *subscription = memory_new(sizeof(*subscription));
@@ -164,6 +175,7 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 	subscription->criteria = wish->criteria;
 	subscription->producer = producer;
 	subscription->link = link;
+	copy_host(subscription);
 	subscription->window = leader_memory_window(subscription);
 	memory_claim_init(&subscription->permit.claim, producer->memory, CLAIM_DELIVERIES, NULL);
 	subscription->has_intro = wish->has_intro;

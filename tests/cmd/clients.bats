@@ -29,7 +29,7 @@ example() {
 	serve
 	tcp_gateway
 	export GATEWAYS=$GATEWAY
-	background "$@" >out 2>err
+	background "$@" >out 2>service.err
 	eventually grep -qx 'billed ann' out
 	mosaik-pqueue push jobs 1 job a.png
 	eventually has_result

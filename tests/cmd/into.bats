@@ -354,6 +354,44 @@ end() { kill "$pid" && status_of "$pid"; }
 	has_records '1 2 3 4 5 6'
 }
 
+@test "a chain continues exactly after the restore of a backup that was saved under load" {
+	streams middle
+	background mosaik consume --as s --into middle in -- sed s/^/x/
+	local first=$pid
+	background mosaik consume --as s --into out middle
+	local second=$pid
+	mkfifo lines
+	background sh -c 'exec mosaik produce --replicated in <lines'
+	local publisher=$pid
+	background sh -c 'seq 1000000 | while read -r n && [ ! -e saved ]; do echo "$n"; done >lines'
+	records_arrive() { [ "$(mosaik stream info out -o next)" -gt 0 ]; }
+	eventually records_arrive
+	mosaik backup save ./backup
+	touch saved
+	status_of "$publisher"
+	kill "$first" "$second"
+	wait "$first" "$second" || true
+	for name in in middle out; do mosaik stream destroy "$name" --force; done
+	mosaik backup restore ./backup --all --create -w "$(scaled 60)"
+	echo last | publish
+	mosaik consume --as s --into middle in --idle 100ms -- sed s/^/x/
+	mosaik consume --as s --into out middle --idle 100ms
+	records | cmp - <(mosaik consume --to end in | sed s/^/x/)
+}
+
+@test "a stage that refills its target goes back over a dismissed record" {
+	streams
+	seq 3 | publish
+	run -65 stage --attempts 1 --idle 100ms -- sed /2/q1
+	mosaik stream dismiss in s --all
+	stage -c 1
+	has_records '1 3'
+	mosaik stream destroy out --force
+	mosaik stream create out -q
+	stage -c 3
+	has_records '1 2 3'
+}
+
 @test "a backup saves a target before its source, but after a work queue" {
 	streams finished
 	mosaik stream create work --keep unfinished -q

@@ -44,7 +44,13 @@ static void a_target_precedes_its_source(void **)
 static void a_work_queue_precedes_its_target(void **)
 {
 	expect_order("Dc Ca", "dcabe");
-	expect_order("ad Db bc", "dacbe");
+}
+
+static void a_source_follows_all_that_it_feeds_through_work_queues(void **)
+{
+	expect_order("ab Bc", "bcade");
+	expect_order("ab Bc Cd", "bcdae");
+	expect_order("ad Db bc", "dcbae");
 }
 
 static void other_targets_and_loops_lose_no_store(void **)
@@ -52,6 +58,7 @@ static void other_targets_and_loops_lose_no_store(void **)
 	expect_order("", "abcde");
 	expect_order("aa bz ce", "abcde");
 	expect_order("ab ba", "bacde");
+	expect_order("ab Bc Cb", "cbade");
 }
 
 int main(void)
@@ -59,6 +66,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_target_precedes_its_source),
 		cmocka_unit_test(a_work_queue_precedes_its_target),
+		cmocka_unit_test(a_source_follows_all_that_it_feeds_through_work_queues),
 		cmocka_unit_test(other_targets_and_loops_lose_no_store),
 	};
 

@@ -68,6 +68,23 @@ static void report_missing_mark(const struct into_program *program)
 		ADVICE("mosaik stream delete-group %s %s", source, program->settings->as));
 }
 
+static void report_fork(const struct into_program *program, uint64_t offset)
+{
+	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
+	const char *const hints[] = {"if a stage writes the source, first see 'Restore a pipeline' in mosaik-delivery(7)",
+		"if another network has a stage with the same names, use another --as instead", nullptr};
+	char number[24] = "OFFSET";
+
+	if (offset != STAGE_OFFSET_UNKNOWN)
+		snprintf(number, sizeof number, "%" PRIu64, offset);
+	report("rolled-back", hints,
+		"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
+		" whose output is in '%s'; to skip none of its new records, run %s in the target's network%s",
+		source, program->stage.mark.offset, target,
+		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, number),
+		offset == STAGE_OFFSET_UNKNOWN ? ", with the offset of the source's group" : "");
+}
+
 static void report_refusal(const struct into_program *program, const struct stage_answer *answer)
 {
 	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
@@ -83,13 +100,7 @@ static void report_refusal(const struct into_program *program, const struct stag
 	else if (answer->verdict == STAGE_FORKED && program->stage.mark.offset == 0)
 		report_missing_mark(program);
 	else if (answer->verdict == STAGE_FORKED)
-		report("rolled-back",
-			(const char *const[]){"if another network has a stage with the same names, use another --as instead",
-				nullptr},
-			"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
-			" whose output is in '%s'; choose where to continue, and run %s in the target's network",
-			source, program->stage.mark.offset, target,
-			ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name));
+		report_fork(program, answer->offset);
 	else if (answer->verdict == STAGE_OTHER_GROUP)
 		report_other_group(program, answer);
 	else if (answer->verdict == STAGE_NO_GROUP)

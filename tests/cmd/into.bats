@@ -255,7 +255,7 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	mosaik stream create in -q
 	seq 4 9 | publish
 	run -65 --separate-stderr stage
-	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in OFFSET'"* ]]
+	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in 0'"* ]]
 	mosaik stream reset-mark out s@in 4
 	stage -c 2
 	has_records '1 2 3 8 9'
@@ -301,7 +301,8 @@ end() { kill "$pid" && status_of "$pid"; }
 	serve
 	seq 6 9 | publish
 	run -65 --separate-stderr stage --idle 1h
-	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in OFFSET'"* ]]
+	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in OFFSET'"*"offset of the source's group"* ]]
+	has_group offset 0
 	mosaik stream reset-mark out s@in 3
 	stage -c 4
 	has_records '1 2 3 4 5 6 7 8 9'
@@ -352,6 +353,23 @@ end() { kill "$pid" && status_of "$pid"; }
 	mosaik stream reset-mark out s@middle 4
 	second -c 2
 	has_records '1 2 3 4 5 6'
+}
+
+@test "after a restore of its source, a stage names the offset that skips no new record" {
+	streams
+	seq 3 | publish
+	stage -c 1
+	mosaik backup save ./backup in
+	seq 4 6 | publish
+	stage -c 5
+	mosaik stream destroy in --force
+	mosaik backup restore ./backup --all --create -w "$(scaled 60)"
+	seq 7 11 | publish
+	run -65 --separate-stderr stage
+	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in 3'"* ]]
+	mosaik stream reset-mark out s@in 3
+	stage -c 5
+	has_records "$(seq 11 | xargs)"
 }
 
 @test "a chain continues exactly after the restore of a backup that was saved under load" {

@@ -109,18 +109,19 @@ void stage_sim_check_append(struct stage_world *world, const struct model_stage 
 	stage_sim_expect(world, matches, "a target differs from the filter of its source");
 }
 
-static bool source_continues(const struct model_stage *stage, struct stage_mark mark)
+/* The offset up to which the source has the records of the mark's run. STAGE_OFFSET_UNKNOWN: the run is not an ancestor. */
+static uint64_t shared_end(const struct model_stage *stage, struct stage_mark mark)
 {
 	uint64_t shared = stage->source->view.next;
 
 	if (stage->source->had_disk_rollback) /* the mark's number no longer names one history */
-		return false;
+		return STAGE_OFFSET_UNKNOWN;
 	for (const struct model_run *run = stage->source->view.run; run; run = run->parent) {
 		if (run->number == mark.run)
-			return mark.offset <= shared;
+			return shared;
 		shared = u64_min(shared, run->base);
 	}
-	return false;
+	return STAGE_OFFSET_UNKNOWN;
 }
 
 /* A copy that has run during the faults may report a mark that its target has lost since. */
@@ -130,9 +131,13 @@ void stage_sim_check_stop(const struct stage_copy *copy, const struct stage_answ
 	struct model_stage *stage = copy->stage;
 	struct stage_mark mark = mark_of(world, stage)->mark;
 	bool is_final = copy->machine.started_at > world->faults_until;
+	uint64_t shared = is_final ? shared_end(stage, mark) : STAGE_OFFSET_UNKNOWN;
 
-	if (answer->verdict == STAGE_FORKED)
-		stage_sim_expect(world, stage->may_fork && !(is_final && source_continues(stage, mark)),
+	if (answer->verdict == STAGE_FORKED && shared < mark.offset)
+		stage_sim_expect(world, stage->may_fork && answer->offset == shared,
+			"a stage names another offset than the fork");
+	else if (answer->verdict == STAGE_FORKED)
+		stage_sim_expect(world, stage->may_fork && shared == STAGE_OFFSET_UNKNOWN,
 			"a stage stops although its source has the history of its mark");
 	else if (answer->verdict == STAGE_MISSED)
 		stage_sim_expect(world, stage->may_miss && answer->offset < answer->first,

@@ -153,7 +153,8 @@ static void on_changed_source(struct stage *stage)
 		restart(stage);
 	else
 		stage_fail(stage, STAGE_EXIT_DATA,
-			(struct stage_notice){STAGE_NOTICE_REFUSED, .answer = &(struct stage_answer){.verdict = STAGE_FORKED}});
+			(struct stage_notice){STAGE_NOTICE_REFUSED,
+				.answer = &(struct stage_answer){STAGE_FORKED, .offset = STAGE_OFFSET_UNKNOWN}});
 }
 
 /* Returns true if the input has taken the message. */

@@ -10,6 +10,9 @@
 #include "streams/ledger/stage_wire.h"
 #include "streams/protocol/streams.h"
 
+/* In a notice with STAGE_FORKED: a changed record has shown the fork, and no leader has named its offset. */
+static constexpr uint64_t STAGE_OFFSET_UNKNOWN = UINT64_MAX;
+
 enum stage_side : uint8_t { STAGE_SOURCE, STAGE_TARGET, STAGE_SIDES };
 
 /* What the user should learn. The comments name the members of struct stage_notice that are set. */

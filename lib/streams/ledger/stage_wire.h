@@ -60,7 +60,7 @@ enum stage_verdict {
 	STAGE_MISSED, /* the source has deleted it, which is final unless the stage is beyond `first`. `dismiss` skips it */
 	STAGE_READ_MARK, /* read the mark again, and report it with this revision */
 	STAGE_STANDBY, /* another copy has the lease, or this one has left. Read the mark again before the next report */
-	STAGE_FORKED, /* the source lacks the mark's run, or that run ended before its offset. The remedy is `reset-mark` */
+	STAGE_FORKED, /* the source lacks the mark's run, or that run ended before it. The remedy is `reset-mark` to `offset` */
 	/* The rest has only `first`, `next`, and `target` if there is one. */
 	STAGE_OTHER_GROUP, /* the group is no stage's, or has another target or filter */
 	STAGE_NO_GROUP, /* the stream lets no consumer create one */

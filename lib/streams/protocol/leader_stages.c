@@ -16,6 +16,8 @@
  *          group has not reached. New records would hide that, so the group then accepts only a mark that an operator has set.
  *      G8  A mark that was not checked in this leader's tenure does not advance the position while the record before it is
  *          retained. A work queue would delete the records that show a rollback.
+ *      G9  The refusal of a mark names an offset that skips no record which the source has stored since the fork: the end of
+ *          the mark's run, or else the position, which was restored or rolled back with the records.
  */
 #include "streams/protocol/leader.h"
 
@@ -121,17 +123,35 @@ uint64_t crew_stage_move(struct crew *crew, uint64_t position)
 
 /* ---- reports ---- */
 
-/* G4 */
-static bool has_history_of(const struct producer *producer, struct stage_mark mark)
+/* The run that has followed this one in the source's history, or NULL. */
+static const struct stream_run *run_after(const struct producer *producer, uint64_t run)
 {
 	const struct known_past *past = producer->past;
 
+	for (size_t i = 0; i + 1 < past->runs; i++)
+		if (past->run[i].number == run)
+			return &past->run[i + 1];
+	return NULL;
+}
+
+/* G4 */
+static bool has_history_of(const struct producer *producer, struct stage_mark mark)
+{
 	if (mark.run == 0 || mark.run == producer->run)
 		return mark.offset <= producer->next;
-	for (size_t i = 0; i + 1 < past->runs; i++)
-		if (past->run[i].number == mark.run)
-			return mark.offset <= past->run[i + 1].first;
-	return false;
+	const struct stream_run *successor = run_after(producer, mark.run);
+
+	return successor != NULL && mark.offset <= successor->first;
+}
+
+/* G9. `crew` may be NULL. */
+static uint64_t fork_offset(const struct producer *producer, const struct crew *crew, struct stage_mark mark)
+{
+	const struct stream_run *successor = run_after(producer, mark.run);
+
+	if (successor != NULL && successor->first < mark.offset)
+		return successor->first;
+	return crew != NULL ? u64_min(position_of(crew), mark.offset) : producer_first(producer);
 }
 
 /* G6 */
@@ -370,11 +390,15 @@ bool leader_report_stage(struct producer *producer, msec now, uint64_t request, 
 	if (verdict != STAGE_PROCEED) {
 		*refusal = (struct stage_answer){.verdict = verdict, .first = producer_first(producer), .next = producer->next};
 		refusal->target = crew != NULL ? crew_stage_stored(crew).target : bytes_of(NULL, 0);
+		if (verdict == STAGE_FORKED)
+			refusal->offset = fork_offset(producer, crew, report->mark);
 		return false;
 	}
 	adopt_policy(crew, report);
 	struct stage_call call = {.request = request, .answer = describe(crew, now, judge(crew, now, report))};
 
+	if (call.answer.verdict == STAGE_FORKED)
+		call.answer.offset = fork_offset(producer, crew, report->mark);
 	call.ticket = crew->commit.edits; /* G5 */
 	*(struct stage_call *)queue_put(&crew->stage->calls, sizeof call) = call;
 	crew_memory_settle(crew);

@@ -251,6 +251,7 @@ static void a_running_stage_detects_a_rollback_that_new_records_hide(void **stat
 	assert_int_equal(send_report(bench, report), STAGE_FORKED);
 	report.revision = bench->answer.revision;
 	assert_int_equal(send_report(bench, report), STAGE_FORKED);
+	assert_int_equal(bench->answer.offset, 1);
 }
 
 static void a_mark_that_was_checked_under_another_leader_moves_nothing(void **state)

@@ -40,11 +40,19 @@ static void print_verdict(const struct into_program *program, const struct stage
 static void report_other_group(const struct into_program *program, const struct stage_answer *answer)
 {
 	const char *source = program->stream[STAGE_SOURCE], *group = program->settings->as;
-	char remedy[TEXT_SIZE] = "give --as another name";
+	const char *target = program->stream[STAGE_TARGET];
+	char remedy[TEXT_SIZE];
 
 	if (program->stage.mark.offset > 0)
-		snprintf(remedy, sizeof remedy, "to continue after the output that '%s' has, run %s and start the stage again",
-			program->stream[STAGE_TARGET], ADVICE("mosaik stream delete-group %s %s", source, group));
+		snprintf(remedy, sizeof remedy,
+			"to continue after the output that '%s' has, run %s and start the stage again. "
+			"If the source has --keep unfinished, first retain its records with %s, and delete that group last",
+			target, ADVICE("mosaik stream delete-group %s %s", source, group),
+			ADVICE("mosaik stream create-group %s hold", source));
+	else
+		snprintf(remedy, sizeof remedy,
+			"give --as another name. If '%s' has output under another mark, first copy its number with %s", target,
+			ADVICE("mosaik stream reset-mark %s GROUP@%s OFFSET", target, source));
 	if (answer->target.size == 0)
 		report("usage", nullptr, "consumer group '%s' of stream '%s' is not a stage; %s", group, source, remedy);
 	else if (bytes_equal(answer->target, program->stage.options.target))
@@ -73,16 +81,18 @@ static void report_fork(const struct into_program *program, uint64_t offset)
 	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
 	const char *const hints[] = {"if a stage writes the source, first see 'Restore a pipeline' in mosaik-delivery(7)",
 		"if another network has a stage with the same names, use another --as instead", nullptr};
-	char number[24] = "OFFSET";
+	char number[24] = "OFFSET", lookup[TEXT_SIZE] = "";
 
-	if (offset != STAGE_OFFSET_UNKNOWN)
+	if (offset == STAGE_OFFSET_UNKNOWN)
+		snprintf(lookup, sizeof lookup, ", with the offset from %s",
+			ADVICE("mosaik stream groups %s %s", source, program->settings->as));
+	else
 		snprintf(number, sizeof number, "%" PRIu64, offset);
 	report("rolled-back", hints,
 		"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
 		" whose output is in '%s'; to skip none of its new records, run %s in the target's network%s",
 		source, program->stage.mark.offset, target,
-		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, number),
-		offset == STAGE_OFFSET_UNKNOWN ? ", with the offset of the source's group" : "");
+		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, number), lookup);
 }
 
 static void report_refusal(const struct into_program *program, const struct stage_answer *answer)

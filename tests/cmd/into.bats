@@ -261,7 +261,7 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	has_records '1 2 3 8 9'
 }
 
-serve() { ready mosaik stream serve in --keep unfinished --lan --expect 1 --data in.d </dev/null 2>>in.err; }
+serve() { ready mosaik stream serve in --keep "${1:-unfinished}" --lan --expect 1 --data in.d </dev/null 2>>in.err; }
 end() { kill "$pid" && status_of "$pid"; }
 
 @test "a stage stops at a merge that was rolled back, and has put the same record before the mark" {
@@ -301,11 +301,50 @@ end() { kill "$pid" && status_of "$pid"; }
 	serve
 	seq 6 9 | publish
 	run -65 --separate-stderr stage --idle 1h
-	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in OFFSET'"*"offset of the source's group"* ]]
+	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in OFFSET'"*"'mosaik stream groups in s'"* ]]
 	has_group offset 0
 	mosaik stream reset-mark out s@in 3
 	stage -c 4
 	has_records '1 2 3 4 5 6 7 8 9'
+}
+
+@test "a group that a stage creates after a rollback does not start at the stale mark" {
+	start h1
+	mosaik stream create out -q
+	serve all
+	seq 2 | publish
+	end
+	cp -a in.d older
+	serve all
+	seq 3 4 | publish
+	stage -c 4
+	end
+	cp -aT older in.d
+	serve all
+	seq 5 9 | publish
+	run -65 stage --idle 1h
+	has_group offset 0
+}
+
+@test "a new group of a work queue reports the records that were deleted after the mark" {
+	start h1
+	mosaik stream create out -q
+	mosaik stream create in --keep unfinished -q
+	mosaik stream create-group in s --into out
+	mosaik stream create-group in other
+	seq 4 | publish
+	stage -c 2
+	mosaik consume --as other -c 4 in
+	mosaik stream delete-group in s
+	is_empty() { [ "$(mosaik stream info in -o first)" = 4 ]; }
+	eventually is_empty
+	mosaik stream create-group in s --into out
+	run -65 --separate-stderr stage --idle 1h
+	[[ $stderr == *"error[missed]"*"from offset 2 to 4"* ]]
+	mosaik stream rewind in s 4
+	echo 5 | publish
+	stage -c 1
+	has_records '1 2 5'
 }
 
 @test "a stage refuses a loop, several sources, and the group of another consumer or target" {

@@ -5,7 +5,8 @@
  * has failed. The records that it has lost directly precede its offset, and the stage's *position* is the first of them.
  *
  *      G1  The position is the greater of the mark and the group's own, which an operator may have moved forward.
- *      G2  A mark below the confirmed one, or one that an operator has set, replaces the position.
+ *      G2  A mark below the confirmed one, a first one below the group's start, or one that an operator has set, replaces
+ *          the position.
  *      G3  A report changes the position or the attempts only with the present revision. So its mark was read after the
  *          confirmed one was stored, and a failure counts once.
  *      G4  A mark is accepted only if the source still has the history in which it was made.
@@ -191,9 +192,12 @@ static enum stage_verdict create_group(struct producer *producer, msec now, cons
 
 	account_set_label(crew->account, claim->label);
 	crew->account->mode.retry = claim->mode.retry;
+	bool is_unchecked = report->mark.run != 0 && report->mark.offset > first; /* G8 */
+	struct stage_mark confirmed = is_unchecked ? (struct stage_mark){} : report->mark;
+
 	crew_stage_restore(crew, now,
-		&(struct checkpoint_stage){report->target, report->mark, .origin = start, .revision = report->revision + 1});
-	(void)crew_stage_move(crew, u64_max(start, report->mark.offset));
+		&(struct checkpoint_stage){report->target, confirmed, .origin = start, .revision = report->revision + 1});
+	(void)crew_stage_move(crew, is_unchecked ? first : u64_max(start, report->mark.offset));
 	crew_note_departure(crew, now);
 	(void)crew_note_edit(crew);
 	return STAGE_PROCEED;
@@ -248,10 +252,11 @@ static void set_holder(struct crew *crew, msec now, uint64_t holder)
 static void confirm_mark(struct crew *crew, msec now, struct stage_mark mark)
 {
 	struct checkpoint_stage *stored = &crew->stage->stored;
+	uint64_t reached = stored->confirmed.offset > 0 ? stored->confirmed.offset : stored->origin;
 
 	if (mark.offset == 0) /* G2 */
 		(void)crew_stage_move(crew, stored->origin);
-	else if (mark.run == 0 || mark.offset < stored->confirmed.offset) /* G2 */
+	else if (mark.run == 0 || mark.offset < reached) /* G2 */
 		(void)crew_stage_move(crew, mark.offset);
 	else /* G1 */
 		crew->finished += crew_stage_move(crew, u64_max(mark.offset, position_of(crew)));

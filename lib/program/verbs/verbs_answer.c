@@ -383,7 +383,10 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 		verb_show_revision(call->options->form, result->revision, out);
 	if (result->values == 0)
 		return EXIT_NO;
-	if (!type_holds(call->shape->type[PART_VALUE], result->value[0]))
+	bool lacks_key = collection_has(call->shape->kind, PART_KEY) &&
+		!type_holds(call->shape->type[PART_KEY], buffer_bytes(&call->part[PART_KEY]));
+
+	if (lacks_key || !type_holds(call->shape->type[PART_VALUE], result->value[0]))
 		return nonsense(call);
 	show_value(call, result->value[0], 0, out);
 	return EXIT_NO;

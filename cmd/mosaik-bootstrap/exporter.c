@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "client/survey/survey.h"
 #include "program/options/exit.h"
@@ -100,6 +101,7 @@ static void render(void *self, struct buffer *out)
 	size_t size = 0;
 	FILE *file = open_memstream(&text, &size);
 
+	ASSERT(file != NULL);
 	runtime_report(exporter->runtime, exposition_add, &exposition);
 	for (struct survey_cursor at = {0}; survey_next(exporter->producers, &at);) {
 		const struct catalog_peer *from = catalog_find(catalog, &at.from->peer);

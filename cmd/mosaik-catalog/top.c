@@ -9,6 +9,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "program/client/findings.h"
 #include "program/client/troubles.h"
@@ -302,6 +303,7 @@ static int draw(const struct top *top)
 	size_t size = 0;
 	FILE *file = open_memstream(&frame, &size);
 
+	ASSERT(file != NULL);
 	fprintf(file, "network %s: %zu nodes, %zu stores, %zu streams\n\n", top->guest.common.network_text,
 		catalog_client_catalog(&top->guest)->live, count_rows(&top->now.groups, &top->before.groups),
 		count_rows(&top->now.streams, &top->before.streams));

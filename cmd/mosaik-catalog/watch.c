@@ -69,6 +69,8 @@ static char *render(const struct peer_change *change, enum listing_form form, co
 	char *line = NULL;
 	size_t size = 0, rows;
 	FILE *file = open_memstream(&line, &size);
+
+	ASSERT(file != NULL);
 	struct listing *listing = listing_new(file, form, columns, wanted);
 
 	listing_text(listing, EVENT_KIND, bytes_of_text(change->entry ? kind_name(change->kind) : "lag"));

@@ -171,7 +171,7 @@ void values_listed(const struct collection_shape *shape, struct bytes name, stru
 
 enum error values_read_listed(struct bytes text, struct collection_shape *shape, struct bytes *name)
 {
-	const uint8_t *first = text.size > 0 ? memchr(text.data, ' ', text.size) : NULL, *last = first;
+	const uint8_t *first = text.size > 0 ? memchr(text.data, ' ', text.size) : NULL, *last;
 	struct collection_shape read = {0};
 	struct buffer capacity = {0};
 

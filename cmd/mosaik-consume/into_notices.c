@@ -45,14 +45,15 @@ static void report_other_group(const struct into_program *program, const struct 
 
 	if (program->stage.mark.offset > 0)
 		snprintf(remedy, sizeof remedy,
-			"to continue after the output that '%s' has, run %s and start the stage again. "
-			"If the source has --keep unfinished, first retain its records with %s, and delete that group last",
-			target, ADVICE("mosaik stream delete-group %s %s", source, group),
-			ADVICE("mosaik stream create-group %s hold", source));
+			"to continue after the output that '%s' has, retain the source's records with %s, run %s, "
+			"and start the stage again. Once it runs, delete the group 'hold'",
+			target, ADVICE("mosaik stream create-group %s hold", source),
+			ADVICE("mosaik stream delete-group %s %s", source, group));
 	else
 		snprintf(remedy, sizeof remedy,
-			"give --as another name. If '%s' has output under another mark, first copy its number with %s", target,
-			ADVICE("mosaik stream reset-mark %s GROUP@%s OFFSET", target, source));
+			"give --as another name. If '%s' has output under another mark, first give its number to %s, "
+			"or the offset at which the source's restore ended if that is lower",
+			target, ADVICE("mosaik stream reset-mark %s GROUP@%s OFFSET", target, source));
 	if (answer->target.size == 0)
 		report("usage", nullptr, "consumer group '%s' of stream '%s' is not a stage; %s", group, source, remedy);
 	else if (bytes_equal(answer->target, program->stage.options.target))

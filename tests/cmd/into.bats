@@ -168,6 +168,45 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5' ]
 }
 
+@test "the advice for a renamed target keeps the backlog of a work queue" {
+	streams
+	mosaik stream create work --keep unfinished -q
+	mosaik stream create-group work s --into out
+	seq 6 | mosaik produce --replicated work
+	mosaik consume --as s --into out -c 2 work
+	mosaik backup save out.mosaik out
+	mosaik backup restore out.mosaik out --into out2 --create -q
+	run -64 --separate-stderr mosaik consume --as s --into out2 work
+	[[ $stderr == *"'mosaik stream create-group work hold'"*"'mosaik stream delete-group work s'"* ]]
+	mosaik stream create-group work hold
+	mosaik stream delete-group work s
+	run -65 --separate-stderr mosaik consume --as s --into out2 work
+	[[ $stderr == *"'mosaik stream create-group work s --into out2'"* ]]
+	mosaik stream create-group work s --into out2
+	mosaik consume --as s --into out2 -c 1 work
+	mosaik stream delete-group work hold
+	mosaik consume --as s --into out2 -c 3 work
+	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5 6' ]
+}
+
+@test "the advice for a renamed source and target skips no new record" {
+	streams
+	seq 3 | publish
+	stage -c 2
+	mosaik backup save in.mosaik in
+	echo 4 | publish
+	stage -c 2
+	mosaik backup save out.mosaik out
+	for name in in out; do mosaik backup restore "$name.mosaik" "$name" --into "${name}2" --create -q; done
+	seq 5 6 | mosaik produce --replicated in2
+	run -64 --separate-stderr mosaik consume --as s --into out2 in2
+	[[ $stderr == *"'mosaik stream reset-mark out2 GROUP@in2 OFFSET'"*"if that is lower"* ]]
+	[ "$(mosaik stream mark out2 s@in)" = 4 ]
+	mosaik stream reset-mark out2 t@in2 3
+	mosaik consume --as t --into out2 -c 2 in2
+	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5 6' ]
+}
+
 @test "a record that would split fails, unless the framing holds it" {
 	streams
 	printf 'a\0b\nc\0d\0' | publish -0

@@ -7,10 +7,11 @@
 #define QUEUE_TIME 4 /* msec of the link's rate; about twice the time to compress a large batch */
 #define QUEUE_MIN ((uint64_t)32 * KIB) /* bytes */
 #define BURST_BYTES ((uint64_t)512 * KIB) /* more than a typical traffic shaper lets through at once */
+#define START_BYTES ((uint64_t)320 * KIB) /* just past a burst of 256 KiB; a fast link loses the time to compress them */
 #define BURST_RESULTS 12 /* limits that start for batches that shrink to almost nothing */
 #define SAMPLE_TIME 2 /* msec; the least for a sample */
 #define SUSTAINED_BYTES (8 * BURST_BYTES)
-#define TRIAL_BYTES (4 * SUSTAINED_BYTES)
+#define TRIAL_BYTES (2 * SUSTAINED_BYTES)
 /* Msec. If busy hosts slow a fast link down, compression would slow it further, and so keep itself going. */
 #define FAST_MEMORY 2000
 #define RATE_MEMORY 250 /* msec of lower samples in which the rate falls to about a third */
@@ -79,7 +80,7 @@ static bool may_be_fast(const struct link_gauge *gauge)
 static bool has_queue(const struct link_gauge *gauge)
 {
 	/* At the start, an empty queue may only be the effect of a shaper's burst. */
-	if (gauge->phase != LINK_UNHELD && gauge->sent < BURST_BYTES && gauge->results < BURST_RESULTS)
+	if (gauge->phase != LINK_UNHELD && gauge->sent < START_BYTES && gauge->results < BURST_RESULTS)
 		return true;
 	return gauge->waiting >= (gauge->phase == LINK_AWAITS_BATCH ? 1 : u64_max(QUEUE_MIN, gauge->rate * QUEUE_TIME));
 }

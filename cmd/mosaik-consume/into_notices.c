@@ -36,32 +36,44 @@ static void print_verdict(const struct into_program *program, const struct stage
 		inform("taking over stage '%s' at offset %" PRIu64, program->settings->as, answer->offset);
 }
 
+/* The same group then continues with its filter and its records, which `delete-group` would lose. */
+static void report_other_target(const struct into_program *program, struct bytes present)
+{
+	const char *source = program->stream[STAGE_SOURCE], *group = program->settings->as;
+	const char *target = program->stream[STAGE_TARGET];
+	char before[TEXT_SIZE] = "";
+
+	if (program->stage.mark.offset == 0)
+		snprintf(before, sizeof before,
+			". If it has output under another mark, first give that number to %s, "
+			"or the offset at which the source's restore ended if that is lower",
+			ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name));
+	report("usage", nullptr,
+		"stage '%s' of stream '%s' writes into '%.*s'; give a second stage another --as, "
+		"or run %s to move this one to '%s'%s",
+		group, source, (int)present.size, (const char *)present.data,
+		ADVICE("mosaik stream edit %s --as %s --into %s", source, group, target), target, before);
+}
+
 /* Another group name has another mark, so it would repeat the output that the target has under this one. */
 static void report_other_group(const struct into_program *program, const struct stage_answer *answer)
 {
 	const char *source = program->stream[STAGE_SOURCE], *group = program->settings->as;
-	const char *target = program->stream[STAGE_TARGET];
-	char remedy[TEXT_SIZE];
+	char remedy[TEXT_SIZE] = "give --as another name";
 
 	if (program->stage.mark.offset > 0)
 		snprintf(remedy, sizeof remedy,
-			"to continue after the output that '%s' has, retain the source's records with %s, run %s, "
-			"and start the stage again. Once it runs, delete the group 'hold'",
-			target, ADVICE("mosaik stream create-group %s hold", source),
+			"replace the group: retain the source's records with %s, run %s, and start the stage again. "
+			"Once it runs, delete the group 'hold'",
+			ADVICE("mosaik stream create-group %s hold", source),
 			ADVICE("mosaik stream delete-group %s %s", source, group));
-	else
-		snprintf(remedy, sizeof remedy,
-			"give --as another name. If '%s' has output under another mark, first give its number to %s, "
-			"or the offset at which the source's restore ended if that is lower",
-			target, ADVICE("mosaik stream reset-mark %s GROUP@%s OFFSET", target, source));
 	if (answer->target.size == 0)
 		report("usage", nullptr, "consumer group '%s' of stream '%s' is not a stage; %s", group, source, remedy);
 	else if (bytes_equal(answer->target, program->stage.options.target))
 		report("usage", nullptr, "stage '%s' of stream '%s' has another filter; give the same one, or %s", group,
 			source, remedy);
 	else
-		report("usage", nullptr, "stage '%s' of stream '%s' writes into '%.*s'; %s", group, source,
-			(int)answer->target.size, (const char *)answer->target.data, remedy);
+		report_other_target(program, answer->target);
 }
 
 static void report_missing_mark(const struct into_program *program)
@@ -74,14 +86,14 @@ static void report_missing_mark(const struct into_program *program)
 		"If '%s' has none of the output, run %s",
 		source, target, program->mark_name, ADVICE("mosaik stream marks %s", target),
 		ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name), target,
-		ADVICE("mosaik stream delete-group %s %s", source, program->settings->as));
+		ADVICE("mosaik stream edit %s --as %s --into %s", source, program->settings->as, target));
 }
 
 static void report_fork(const struct into_program *program, uint64_t offset)
 {
 	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
 	const char *const hints[] = {"if a stage writes the source, first see 'Restore a pipeline' in mosaik-delivery(7)",
-		"if another network has a stage with the same names, use another --as instead", nullptr};
+		"if another network has a stage with the same names, delete this group and use another --as instead", nullptr};
 	char number[24] = "OFFSET", lookup[TEXT_SIZE] = "";
 
 	if (offset == STAGE_OFFSET_UNKNOWN)

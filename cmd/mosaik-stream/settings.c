@@ -39,7 +39,7 @@ static const struct option_row rows[] = {
 		"select JSON records, as mosaik consume does"},
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "keep order by FIELD"},
 	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "run all records in order"},
-	{0, "into", OPTION_TEXT, FIELD(into, const char *), "TARGET", NULL, "create the group of a stage into TARGET"},
+	{0, "into", OPTION_TEXT, FIELD(into, const char *), "TARGET", NULL, "the target of the group's stage"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
 	{0, "if-absent", OPTION_FLAG, FIELD(if_absent, bool), NULL, NULL, "accept an existing one with other limits"},
@@ -54,7 +54,7 @@ static const struct option_row rows[] = {
 
 static const struct stream_row subcommands[] = {
 	{{"create", "STREAM", "create a stream in the pool", .options = "@create retry if-absent"}, replicas_create, 1, 1},
-	{{"edit", "STREAM", "change settings while the stream runs", .options = "@edit retry force as id",
+	{{"edit", "STREAM", "change settings while the stream runs", .options = "@edit retry force as into id",
 		 .page = "Change the settings that the options name. 'none' removes a limit or a tag.\n"
 			 "Records beyond a new retention are deleted, even if they are unread."},
 		verbs_edit, 1, 1},
@@ -117,6 +117,7 @@ static const struct stream_row subcommands[] = {
 static const struct option_modes modes[] = {
 	{"order-by", .not_with = "ordered", .advice = "it runs one record at a time"},
 	{"into", .not_with = "order-by", .advice = "a stage keeps the order of all records"},
+	{"into", .only_with = "as", .subcommands = "edit"},
 	{"assume-dead", .not_with = "now"},
 	{.options = NULL},
 };

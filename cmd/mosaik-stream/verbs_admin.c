@@ -59,7 +59,7 @@ static void report_refusal(const char *stream, const char *group, const struct c
 			stream, admin->offset);
 	else if (admin->verdict == ADMIN_OTHER_SHAPE)
 		report("exists", NULL,
-			"consumer group '%s' exists with another filter, order or --into, which cannot be changed; "
+			"consumer group '%s' exists with another filter, order or --into; "
 			"create a group with another name",
 			group);
 	else if (admin->verdict == ADMIN_OTHER_POLICY)
@@ -67,6 +67,8 @@ static void report_refusal(const char *stream, const char *group, const struct c
 			"consumer group '%s' exists with other --attempts or --backoff. To accept that, add --if-absent; "
 			"to change it, give them to %s",
 			group, ADVICE("mosaik stream edit %s --as %s", stream, group));
+	else if (admin->verdict == ADMIN_NO_STAGE)
+		report("exists", NULL, "consumer group '%s' is not a stage, so it has no --into", group);
 	else if (admin->verdict == ADMIN_FOLLOWS_MARK)
 		refuse_rewind(stream, group, admin);
 	else if (admin->verdict == ADMIN_NOT_OLDEST)

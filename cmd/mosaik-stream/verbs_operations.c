@@ -36,6 +36,15 @@ static struct retry_policy policy_of(const struct store_settings *settings)
 	return retry;
 }
 
+static struct bytes target_of(const struct stream_settings *settings)
+{
+	struct bytes target = bytes_of_text(settings->into ? settings->into : "");
+
+	if (settings->into && !stage_target_is_valid(target))
+		usage_error("--into needs the name of a stream");
+	return target;
+}
+
 int verbs_create_group(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;
@@ -52,9 +61,7 @@ int verbs_create_group(const struct stream_invocation *invocation)
 	order.criteria = buffer_bytes(&criteria);
 	order.hides_name = settings->common.no_names;
 	order.accepts_policy = settings->if_absent;
-	order.target = bytes_of_text(settings->into ? settings->into : "");
-	if (settings->into && !stage_target_is_valid(order.target))
-		usage_error("--into needs the name of a stream");
+	order.target = target_of(settings);
 	verbs_open(&client, invocation, ACCESS_WORK);
 	order.is_upgraded = settings->into && client.status == EXIT_YES && remote_has_capabilities(client.remote, SKILL_V0_9);
 	(void)verbs_admin_run(&client, order, from);
@@ -96,9 +103,10 @@ int verbs_edit_group(const struct stream_invocation *invocation)
 		take_none(&words.texts[SETTING_BACKOFF], OPERATION_CLEARS_BACKOFF);
 	const struct store_settings given = setting_options_read(&words);
 
-	if ((given.named | order.operation.flags) == 0 ||
+	order.operation.target = target_of(invocation->settings);
+	if ((given.named | order.operation.flags | order.operation.target.size) == 0 ||
 		(given.named & ~(SETTING_BIT(SETTING_ATTEMPTS) | SETTING_BIT(SETTING_BACKOFF))) != 0)
-		usage_error("edit --as needs --attempts or --backoff, and takes no other setting");
+		usage_error("edit --as needs --attempts, --backoff or --into, and takes no other setting");
 	order.operation.retry = policy_of(&given);
 	(void)open_and_run(&client, invocation, order, NO_POSITION);
 	return verbs_close(&client, NULL);

@@ -162,31 +162,53 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	mosaik backup restore out.mosaik out --into out2 --create -q
 	echo 5 | mosaik produce --replicated in2
 	run -64 --separate-stderr mosaik consume --as s --into out2 in2
-	[[ $stderr == *"'mosaik stream delete-group in2 s'"* ]]
-	mosaik stream delete-group in2 s
+	[[ $stderr == *"'mosaik stream edit in2 --as s --into out2'"* ]]
+	mosaik stream edit in2 --as s --into out2
 	mosaik consume --as s --into out2 -c 1 in2
 	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5' ]
 }
 
-@test "the advice for a renamed target keeps the backlog of a work queue" {
+@test "a stage that moves to an older copy of its target keeps its filter and the backlog of a work queue" {
+	streams
+	mosaik stream create work --keep unfinished -q
+	mosaik stream create-group work s --into out --prefix 1
+	mosaik stream create-group work plain
+	seq 11 20 | mosaik produce --replicated work
+	mosaik consume --as s --into out -c 2 work
+	mosaik backup save out.mosaik out
+	mosaik consume --as s --into out -c 2 work
+	mosaik backup restore out.mosaik out --into out2 --create -q
+	run -64 mosaik stream edit work --into out2
+	run -65 mosaik stream edit work --as plain --into out2
+	mosaik stream edit work --as s --into out2
+	mosaik stream delete-group work plain
+	run -64 mosaik consume --as s --into out work
+	mosaik consume --as s --into out2 --idle 100ms work
+	[ "$(mosaik consume --to end out2 | xargs)" = "$(seq 11 19 | xargs)" ]
+}
+
+@test "the advice for a restored work queue and an empty target keeps the backlog" {
 	streams
 	mosaik stream create work --keep unfinished -q
 	mosaik stream create-group work s --into out
-	seq 6 | mosaik produce --replicated work
+	mosaik stream create-group work plain
+	seq 5 | mosaik produce --replicated work
 	mosaik consume --as s --into out -c 2 work
-	mosaik backup save out.mosaik out
-	mosaik backup restore out.mosaik out --into out2 --create -q
-	run -64 --separate-stderr mosaik consume --as s --into out2 work
-	[[ $stderr == *"'mosaik stream create-group work hold'"*"'mosaik stream delete-group work s'"* ]]
-	mosaik stream create-group work hold
-	mosaik stream delete-group work s
-	run -65 --separate-stderr mosaik consume --as s --into out2 work
-	[[ $stderr == *"'mosaik stream create-group work s --into out2'"* ]]
-	mosaik stream create-group work s --into out2
-	mosaik consume --as s --into out2 -c 1 work
-	mosaik stream delete-group work hold
-	mosaik consume --as s --into out2 -c 3 work
-	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5 6' ]
+	mosaik consume --as plain -c 5 work
+	is_trimmed() { [ "$(mosaik stream info work -o first)" = 2 ]; }
+	eventually is_trimmed
+	mosaik backup save work.mosaik work
+	mosaik backup restore work.mosaik work --into work2 --create -q
+	mosaik stream destroy out --force
+	mosaik stream create out -q
+	run -65 --separate-stderr mosaik consume --as s --into out work2
+	[[ $stderr == *"'mosaik stream edit work2 --as s --into out'"* ]]
+	mosaik stream edit work2 --as s --into out
+	run -65 --separate-stderr mosaik consume --as s --into out work2
+	[[ $stderr == *"'mosaik stream rewind work2 s 2'"* ]]
+	mosaik stream rewind work2 s 2
+	mosaik consume --as s --into out -c 3 work2
+	has_records '3 4 5'
 }
 
 @test "the advice for a renamed source and target skips no new record" {
@@ -200,10 +222,11 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	for name in in out; do mosaik backup restore "$name.mosaik" "$name" --into "${name}2" --create -q; done
 	seq 5 6 | mosaik produce --replicated in2
 	run -64 --separate-stderr mosaik consume --as s --into out2 in2
-	[[ $stderr == *"'mosaik stream reset-mark out2 GROUP@in2 OFFSET'"*"if that is lower"* ]]
+	[[ $stderr == *"'mosaik stream reset-mark out2 s@in2 OFFSET'"*"if that is lower"* ]]
 	[ "$(mosaik stream mark out2 s@in)" = 4 ]
-	mosaik stream reset-mark out2 t@in2 3
-	mosaik consume --as t --into out2 -c 2 in2
+	mosaik stream reset-mark out2 s@in2 3
+	mosaik stream edit in2 --as s --into out2
+	mosaik consume --as s --into out2 -c 2 in2
 	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5 6' ]
 }
 
@@ -363,6 +386,55 @@ end() { kill "$pid" && status_of "$pid"; }
 	seq 5 9 | publish
 	run -65 stage --idle 1h
 	has_group offset 0
+}
+
+# Leaves the records 1 to 3 in the target, and an empty source that has never had a group.
+roll_back_to_empty() { # RETENTION
+	start h1
+	mosaik stream create out -q
+	serve "$1"
+	mosaik stream info in
+	end
+	cp -a in.d older
+	serve "$1"
+	mosaik stream create-group in s --into out
+	seq 3 | publish
+	stage -c 3
+	end
+	cp -aT older in.d
+	serve "$1"
+}
+
+@test "a mark that is reset to 0 after a rollback overrides --from end" {
+	roll_back_to_empty all
+	seq 4 5 | publish
+	run -65 --separate-stderr stage --from end
+	[[ $stderr == *"reset-mark out s@in 0'"* ]]
+	mosaik stream reset-mark out s@in 0
+	stage --from end --idle 100ms
+	has_records '1 2 3 4 5'
+}
+
+@test "a work queue accepts a mark that is reset to 0 after a rollback" {
+	roll_back_to_empty unfinished
+	mosaik stream create-group in s --into out
+	seq 4 5 | publish
+	run -65 --separate-stderr stage
+	[[ $stderr == *"reset-mark out s@in 0'"* ]]
+	mosaik stream reset-mark out s@in 0
+	stage --idle 100ms
+	has_records '1 2 3 4 5'
+}
+
+@test "a group that is created at the end after a rollback does not keep the stale mark" {
+	roll_back_to_empty all
+	seq 4 8 | publish
+	mosaik stream create-group in s --into out --from end
+	run -65 stage --idle 1h
+	has_group offset 0
+	mosaik stream reset-mark out s@in 0
+	stage --idle 100ms
+	has_records '1 2 3 4 5 6 7 8'
 }
 
 @test "a new group of a work queue reports the records that were deleted after the mark" {

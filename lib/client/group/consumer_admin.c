@@ -142,6 +142,8 @@ static void on_found(struct consumer_admin *admin)
 		end(admin, compare(order, &admin->group));
 	else if (misses_records(admin))
 		end(admin, ADMIN_MISSED);
+	else if (order->operation.target.size > 0 && admin->group.stage.target.size == 0)
+		end(admin, ADMIN_NO_STAGE);
 	else if (may_discard_spared(admin) || (order->operation.kind == OPERATION_END_LEASES && !order->is_upgraded))
 		fail(admin, ERROR_OLDER_MEMBER);
 	else if (order->action == ADMIN_OPERATE)

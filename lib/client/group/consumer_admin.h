@@ -52,6 +52,7 @@ enum admin_verdict {
 	ADMIN_OTHER_POLICY,
 	ADMIN_NOT_OLDEST, /* the first group of a stream that deletes finished records must start at the oldest */
 	ADMIN_FULL,
+	ADMIN_NO_STAGE, /* the operation sets a target, but the group is no stage's */
 	ADMIN_FOLLOWS_MARK, /* a stage's group cannot be rewound backward */
 	ADMIN_STILL_RUNNING, /* the group is on hold, but `idle_until` has passed */
 	ADMIN_RESUMED /* the pause was committed, but another client has ended it during the wait */

@@ -8,6 +8,7 @@
 #include "core/base/search.h"
 #include "core/wire/cbor.h"
 #include "mesh/discovery/card.h"
+#include "streams/ledger/stage_wire.h"
 
 #define OPERATION_FIELDS 10
 #define RESULT_FIELDS 6
@@ -71,7 +72,7 @@ enum error group_result_error(const struct group_result *result, bool was_resent
 
 void group_operation_encode(const struct group_operation *operation, struct buffer *out)
 {
-	cbor_put_array(out, OPERATION_FIELDS);
+	cbor_put_array(out, OPERATION_FIELDS + (operation->target.size > 0));
 	cbor_put_uint(out, operation->kind);
 	cbor_put_id(out, &operation->group);
 	cbor_put_uint(out, operation->after);
@@ -82,6 +83,8 @@ void group_operation_encode(const struct group_operation *operation, struct buff
 	cbor_put_int(out, operation->retry.backoff.first);
 	cbor_put_int(out, operation->retry.backoff.last);
 	cbor_put_uint(out, operation->flags);
+	if (operation->target.size > 0)
+		cbor_put_bytes(out, operation->target);
 }
 
 static bool has_valid_offsets(const struct group_operation *operation)
@@ -102,8 +105,8 @@ enum error group_operation_decode(struct bytes encoded, struct group_operation *
 {
 	struct group_operation read;
 	struct cbor in;
+	size_t fields = cbor_init_list(&in, encoded, OPERATION_FIELDS + 1);
 
-	cbor_init_array(&in, encoded, OPERATION_FIELDS);
 	read.kind = (enum group_operation_kind)cbor_uint_up_to(&in, OPERATION_END_LEASES);
 	read.group = cbor_id(&in);
 	read.after = cbor_uint(&in);
@@ -114,8 +117,9 @@ enum error group_operation_decode(struct bytes encoded, struct group_operation *
 	read.retry.backoff.first = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
 	read.retry.backoff.last = (msec)cbor_uint_up_to(&in, RETRY_DELAY_MAX);
 	read.flags = (unsigned)cbor_uint_up_to(&in, OPERATION_FLAGS);
-	if (cbor_end(&in) != OK || read.kind < OPERATION_INSPECT || !has_valid_offsets(&read) ||
-		!group_operation_takes_policy(read.retry))
+	read.target = fields > OPERATION_FIELDS ? cbor_bytes(&in) : bytes_of(NULL, 0);
+	if (cbor_end(&in) != OK || fields < OPERATION_FIELDS || read.kind < OPERATION_INSPECT || !has_valid_offsets(&read) ||
+		!group_operation_takes_policy(read.retry) || (fields > OPERATION_FIELDS && !stage_target_is_valid(read.target)))
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;

@@ -1,9 +1,11 @@
 /*
  * group_operation.h - an operator's change to a consumer group of a replicated stream, and its result. All are CBOR arrays.
  *
- *      operation   [kind, group, after, offset, is_for_all, offsets, attempts, first delay, last delay, flags]
- *      result      [verdict, records, lost, running, is_on_hold, lost members, hosts]       hosts: only if there are any
+ *      operation   [kind, group, after, offset, is_for_all, offsets, attempts, first delay, last delay, flags, target]
+ *      result      [verdict, records, lost, running, is_on_hold, lost members, hosts]
  *      receipts    [count, request, records, lost, request, records, lost ...]       the newest first
+ *
+ * An empty target or list of hosts is omitted.
  *
  * A client resends an operation until it has the result. The group's checkpoint has the receipts of its latest operations, so
  * a copy only repeats the result. A copy whose receipt may have been dropped is refused.
@@ -51,6 +53,7 @@ struct group_operation {
 	struct bytes offsets; /* ascending, as big-endian numbers of 8 bytes; borrowed */
 	struct retry_policy retry; /* EDIT: its unset parts do not change */
 	unsigned flags;
+	struct bytes target; /* EDIT of a stage's group, which then follows the mark there; empty: no change; borrowed */
 };
 
 static inline bool group_operation_spares_failed(const struct group_operation *operation)

@@ -152,6 +152,8 @@ static struct group_result perform(struct crew *crew, msec now, const struct gro
 		break;
 	case OPERATION_EDIT:
 		account->mode.retry = group_operation_edit_policy(operation, account->mode.retry);
+		if (operation->target.size > 0 && crew->stage != NULL)
+			crew_stage_set_target(crew, now, operation->target);
 		break;
 	case OPERATION_RETRY:
 	case OPERATION_DISMISS:

@@ -12,13 +12,15 @@
  *      G4  A mark is accepted only if the source still has the history in which it was made.
  *      G5  An answer waits for the commit of every change before it.
  *      G6  A missing mark is not accepted if the confirmed one is of an earlier run. A restore may have renamed the source,
- *          and the target then has the mark under the old name.
+ *          and the target then has the mark under the old name. An operator who sets the target discards the confirmed mark.
  *      G7  A mark of the present run proves a rollback of all hosts if it is beyond the end, or comes with a revision that the
  *          group has not reached. New records would hide that, so the group then accepts only a mark that an operator has set.
  *      G8  A mark that was not checked in this leader's tenure does not advance the position while the record before it is
  *          retained. A work queue would delete the records that show a rollback.
  *      G9  The refusal of a mark names an offset that skips no record which the source has stored since the fork: the end of
  *          the mark's run, or else the position, which was restored or rolled back with the records.
+ *      G10 A start at or beyond the target's mark is void, because that output is an earlier group's. It must not apply when
+ *          an operator resets the mark to 0, which deletes it.
  */
 #include "streams/protocol/leader.h"
 
@@ -145,14 +147,14 @@ static bool has_history_of(const struct producer *producer, struct stage_mark ma
 	return successor != NULL && mark.offset <= successor->first;
 }
 
-/* G9. `crew` may be NULL. */
-static uint64_t fork_offset(const struct producer *producer, const struct crew *crew, struct stage_mark mark)
+/* G9 */
+static uint64_t fork_offset(const struct crew *crew, struct stage_mark mark)
 {
-	const struct stream_run *successor = run_after(producer, mark.run);
+	const struct stream_run *successor = run_after(crew->producer, mark.run);
 
 	if (successor != NULL && successor->first < mark.offset)
 		return successor->first;
-	return crew != NULL ? u64_min(position_of(crew), mark.offset) : producer_first(producer);
+	return u64_min(position_of(crew), mark.offset);
 }
 
 /* G6 */
@@ -160,7 +162,7 @@ static bool may_be_renamed(const struct crew *crew, struct stage_mark mark)
 {
 	uint64_t run = crew->stage->stored.confirmed.run;
 
-	return mark.offset == 0 && run != 0 && run != crew->producer->run;
+	return mark.offset == 0 && run != 0 && run != RUN_ROLLED_BACK && run != crew->producer->run;
 }
 
 /* A target that has a mark was filled by an earlier group of this name, which the start options were meant for. */
@@ -176,23 +178,23 @@ static enum stage_verdict create_group(struct producer *producer, msec now, cons
 
 	if (report->activity == STAGE_LEAVES)
 		return STAGE_STANDBY;
-	if (!has_history_of(producer, report->mark))
-		return STAGE_FORKED;
 	if (producer->options.requires_groups)
 		return STAGE_NO_GROUP;
 	if (!leader_has_room_for_group(producer))
 		return STAGE_NO_ROOM;
 	if (claim->start >= CLAIM_FROM_AGE)
 		return STAGE_REPEAT;
-	if (report->mark.offset > 0)
-		start = claim->start == CLAIM_FROM_OLDEST ? 0 : u64_min(start, report->mark.offset);
+	bool is_forked = !has_history_of(producer, report->mark); /* the new group then refuses the mark */
+
+	if (report->mark.offset > 0) /* G10 */
+		start = claim->start == CLAIM_FROM_OLDEST || is_forked || start >= report->mark.offset ? 0 : start;
 	else if (start < first || start > producer->next)
 		return STAGE_BAD_START;
 	struct crew *crew = crew_create(producer, now, &wish, (struct beginning){.next = first}, criteria);
 
 	account_set_label(crew->account, claim->label);
 	crew->account->mode.retry = claim->mode.retry;
-	bool is_unchecked = report->mark.run != 0 && report->mark.offset > first; /* G8 */
+	bool is_unchecked = is_forked || (report->mark.run != 0 && report->mark.offset > first); /* G8 */
 	struct stage_mark confirmed = is_unchecked ? (struct stage_mark){} : report->mark;
 
 	crew_stage_restore(crew, now,
@@ -263,6 +265,26 @@ static void confirm_mark(struct crew *crew, msec now, struct stage_mark mark)
 	stored->confirmed = mark;
 	stored->revision++;
 	crew->stage->stalled_since = now;
+	(void)crew_note_edit(crew);
+}
+
+void crew_stage_set_target(struct crew *crew, msec now, struct bytes target)
+{
+	ASSERT(stage_target_is_valid(target));
+	memcpy(crew->stage->target, target.data, target.size);
+	crew->stage->stored.target.size = target.size;
+	confirm_mark(crew, now, (struct stage_mark){});
+}
+
+/* G10, for a group that an operator has created. */
+static void drop_void_start(struct crew *crew, struct stage_mark mark)
+{
+	struct checkpoint_stage *stored = &crew->stage->stored;
+
+	if (stored->confirmed.offset > 0 || mark.run == 0 || mark.offset > stored->origin)
+		return;
+	stored->origin = 0;
+	(void)crew_stage_move(crew, u64_min(producer_first(crew->producer), mark.offset));
 	(void)crew_note_edit(crew);
 }
 
@@ -338,6 +360,7 @@ static enum stage_verdict take_report(struct crew *crew, msec now, const struct 
 		return STAGE_READ_MARK;
 	if (!accepts_mark(crew, report->mark))
 		return STAGE_FORKED;
+	drop_void_start(crew, report->mark);
 	if (awaits_check(crew, report))
 		return crew->account->is_on_hold ? STAGE_PAUSED : STAGE_PROCEED;
 	if (!is_confirmed)
@@ -395,15 +418,13 @@ bool leader_report_stage(struct producer *producer, msec now, uint64_t request, 
 	if (verdict != STAGE_PROCEED) {
 		*refusal = (struct stage_answer){.verdict = verdict, .first = producer_first(producer), .next = producer->next};
 		refusal->target = crew != NULL ? crew_stage_stored(crew).target : bytes_of(NULL, 0);
-		if (verdict == STAGE_FORKED)
-			refusal->offset = fork_offset(producer, crew, report->mark);
 		return false;
 	}
 	adopt_policy(crew, report);
 	struct stage_call call = {.request = request, .answer = describe(crew, now, judge(crew, now, report))};
 
 	if (call.answer.verdict == STAGE_FORKED)
-		call.answer.offset = fork_offset(producer, crew, report->mark);
+		call.answer.offset = fork_offset(crew, report->mark);
 	call.ticket = crew->commit.edits; /* G5 */
 	*(struct stage_call *)queue_put(&crew->stage->calls, sizeof call) = call;
 	crew_memory_settle(crew);

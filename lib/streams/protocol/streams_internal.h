@@ -837,6 +837,7 @@ struct checkpoint_stage crew_stage_stored(const struct crew *crew); /* borrowed;
 bool crew_stage_is_running(const struct crew *crew);           /* a batch may be in flight */
 size_t crew_stage_memory(const struct crew *crew);             /* bytes */
 struct group_delay crew_stage_delay(const struct crew *crew, msec now);
+void crew_stage_set_target(struct crew *crew, msec now, struct bytes target); /* copied */
 uint64_t crew_stage_move(struct crew *crew, uint64_t position); /* returns the number of records that it passes */
 
 /* ---- a leader's part of the memory pool: leader_memory.c. Without producer.memory, nothing is limited ---- */

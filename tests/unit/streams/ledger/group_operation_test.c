@@ -30,11 +30,12 @@ static void only_valid_operations_are_decoded(void **state)
 	const struct group_operation invalid[] = {{.kind = 0}, {.kind = OPERATION_END_LEASES + 1},
 		{OPERATION_RETRY, .offsets = bytes_of(descending, 16)}, {OPERATION_RETRY, .offsets = bytes_of(descending, 9)},
 		{OPERATION_EDIT, .retry.attempts = UINT32_MAX}, {OPERATION_EDIT, .retry.backoff = {2, 1}},
-		{OPERATION_EDIT, .retry.backoff = {0, 1}}, {OPERATION_EDIT, .flags = OPERATION_FLAGS + 1}};
+		{OPERATION_EDIT, .retry.backoff = {0, 1}}, {OPERATION_EDIT, .flags = OPERATION_FLAGS + 1},
+		{OPERATION_EDIT, .target = bytes_of_text("a\nb")}};
 
 	(void)state;
 	assert_int_equal(round_trip((struct group_operation){OPERATION_EDIT, {{9}}, 1, 2, true, bytes_of(three_and_five, 16),
-				 {RETRY_UNLIMITED, {3, 4}}, OPERATION_FLAGS}),
+				 {RETRY_UNLIMITED, {3, 4}}, OPERATION_FLAGS, bytes_of_text("out")}),
 		OK);
 	for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
 		assert_int_equal(round_trip(invalid[i]), ERROR_MALFORMED);

@@ -45,14 +45,15 @@ static void report_other_target(const struct into_program *program, struct bytes
 
 	if (program->stage.mark.offset == 0)
 		snprintf(before, sizeof before,
-			". If it has output under another mark, first give that number to %s, "
-			"or the offset at which the source's restore ended if that is lower",
+			"look for its output with %s. If another mark covers it, give that number to %s, "
+			"or the offset at which the source's restore ended if that is lower. Then ",
+			ADVICE("mosaik stream marks %s", target),
 			ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name));
 	report("usage", nullptr,
-		"stage '%s' of stream '%s' writes into '%.*s'; give a second stage another --as, "
-		"or run %s to move this one to '%s'%s",
-		group, source, (int)present.size, (const char *)present.data,
-		ADVICE("mosaik stream edit %s --as %s --into %s", source, group, target), target, before);
+		"stage '%s' of stream '%s' writes into '%.*s'; give a second stage another --as. "
+		"To move this one to '%s', %srun %s",
+		group, source, (int)present.size, (const char *)present.data, target, before,
+		ADVICE("mosaik stream edit %s --as %s --into %s", source, group, target));
 }
 
 /* Another group name has another mark, so it would repeat the output that the target has under this one. */

@@ -222,7 +222,7 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	for name in in out; do mosaik backup restore "$name.mosaik" "$name" --into "${name}2" --create -q; done
 	seq 5 6 | mosaik produce --replicated in2
 	run -64 --separate-stderr mosaik consume --as s --into out2 in2
-	[[ $stderr == *"'mosaik stream reset-mark out2 s@in2 OFFSET'"*"if that is lower"* ]]
+	[[ $stderr == *"'mosaik stream reset-mark out2 s@in2 OFFSET'"*"if that is lower"*"edit in2 --as s --into out2'"* ]]
 	[ "$(mosaik stream mark out2 s@in)" = 4 ]
 	mosaik stream reset-mark out2 s@in2 3
 	mosaik stream edit in2 --as s --into out2

@@ -41,18 +41,11 @@ static void report_other_target(const struct into_program *program, struct bytes
 {
 	const char *source = program->stream[STAGE_SOURCE], *group = program->settings->as;
 	const char *target = program->stream[STAGE_TARGET];
-	char before[TEXT_SIZE] = "";
 
-	if (program->stage.mark.offset == 0)
-		snprintf(before, sizeof before,
-			"look for its output with %s. If another mark covers it, give that number to %s, "
-			"or the offset at which the source's restore ended if that is lower. Then ",
-			ADVICE("mosaik stream marks %s", target),
-			ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name));
 	report("usage", nullptr,
 		"stage '%s' of stream '%s' writes into '%.*s'; give a second stage another --as. "
-		"To move this one to '%s', %srun %s",
-		group, source, (int)present.size, (const char *)present.data, target, before,
+		"To move this one to '%s', run %s",
+		group, source, (int)present.size, (const char *)present.data, target,
 		ADVICE("mosaik stream edit %s --as %s --into %s", source, group, target));
 }
 
@@ -176,6 +169,11 @@ void into_notices_print(void *self, const struct stage_notice *notice)
 	case STAGE_NOTICE_WENT_BACK:
 		warn("stream '%s' has lost records, or its mark was reset; the stage goes back to offset %" PRIu64, target,
 			notice->offset);
+		break;
+	case STAGE_NOTICE_COPIES_MARK:
+		warn("stream '%s' has the mark '%.*s' of the same source under another name, so the stage continues at offset "
+		     "%" PRIu64 "; to start again instead, reset both marks to 0",
+			target, (int)notice->mark.size, (const char *)notice->mark.data, notice->offset);
 		break;
 	case STAGE_NOTICE_RECORD_FAILED:
 		print_failure(notice);

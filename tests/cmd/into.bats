@@ -152,10 +152,8 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	mosaik backup save in.mosaik in
 	mosaik backup restore in.mosaik in --into in2 --create -q
 	echo 4 | mosaik produce --replicated in2
-	run -65 --separate-stderr mosaik consume --as s --into out -c 1 in2
-	[[ $stderr == *"error[rolled-back]"*"reset-mark out s@in2 OFFSET'"* ]]
-	mosaik stream reset-mark out s@in2 "$(mosaik stream mark out s@in)"
-	mosaik consume --as s --into out -c 1 in2
+	run -0 --separate-stderr mosaik consume --as s --into out -c 1 in2
+	[[ $stderr == *"the mark 's@in'"*"offset 3;"* ]]
 	has_records '1 2 3 4'
 
 	mosaik backup save out.mosaik out
@@ -166,6 +164,39 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	mosaik stream edit in2 --as s --into out2
 	mosaik consume --as s --into out2 -c 1 in2
 	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5' ]
+}
+
+@test "a stage finds its latest mark under any name of a source whose backup has no progress" {
+	streams
+	seq 3 | publish
+	mosaik backup save in.mosaik in
+	stage -c 1
+	mosaik consume --as other --into out -c 3 in -- sed d
+	mosaik backup restore in.mosaik in --into in2 --create -q
+	mosaik consume --as s --into out -c 1 in2
+	mosaik backup save in2.mosaik in2
+	mosaik stream destroy in --force
+	mosaik backup restore in2.mosaik in2 --into in --create -q
+	stage --idle 100ms
+	has_records '1 2 3'
+	mosaik backup restore in.mosaik in --into in3 --create -q
+	run -65 --separate-stderr mosaik consume --as s --into out --idle 100ms in3
+	[[ $stderr == *"error[rolled-back]"* ]]
+	has_records '1 2 3'
+}
+
+@test "a renamed source stops a stage whose last mark is an operator's" {
+	streams
+	seq 3 | publish
+	mosaik stream reset-mark out s@in 3
+	run -1 stage --idle 100ms
+	mosaik backup save in.mosaik in
+	mosaik backup restore in.mosaik in --into in2 --create -q
+	run -65 --separate-stderr mosaik consume --as s --into out --idle 100ms in2
+	[[ $stderr == *"reset-mark out s@in2 OFFSET'"*"edit in2 --as s --into out'"* ]]
+	mosaik stream edit in2 --as s --into out
+	mosaik consume --as s --into out --idle 100ms in2
+	has_records '1 2 3'
 }
 
 @test "a stage that moves to an older copy of its target keeps its filter and the backlog of a work queue" {
@@ -222,10 +253,11 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	for name in in out; do mosaik backup restore "$name.mosaik" "$name" --into "${name}2" --create -q; done
 	seq 5 6 | mosaik produce --replicated in2
 	run -64 --separate-stderr mosaik consume --as s --into out2 in2
-	[[ $stderr == *"'mosaik stream reset-mark out2 s@in2 OFFSET'"*"if that is lower"*"edit in2 --as s --into out2'"* ]]
-	[ "$(mosaik stream mark out2 s@in)" = 4 ]
-	mosaik stream reset-mark out2 s@in2 3
+	[[ $stderr == *"edit in2 --as s --into out2'"* ]]
 	mosaik stream edit in2 --as s --into out2
+	run -65 --separate-stderr mosaik consume --as s --into out2 in2
+	[[ $stderr == *"'mosaik stream reset-mark out2 s@in2 3'"* ]]
+	mosaik stream reset-mark out2 s@in2 3
 	mosaik consume --as s --into out2 -c 2 in2
 	[ "$(mosaik consume --to end out2 | xargs)" = '1 2 3 4 5 6' ]
 }

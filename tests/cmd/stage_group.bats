@@ -95,6 +95,19 @@ restores_sample() {
 	continues_sample
 }
 
+@test "a stage continues from a stored mark that it has copied from another name" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-4.tar.gz"
+	use_sample_network stored
+	serve in all
+	serve out all
+	continues_sample
+}
+
+@test "a restore of both streams keeps a mark with the source's first run" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-4.tar.gz" stage.mosaik
+	restores_sample
+}
+
 @test "a restore of both streams keeps the time of storage that the mark covers" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/stage-3.tar.gz" stage.mosaik
 	restores_sample

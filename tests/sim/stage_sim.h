@@ -31,6 +31,7 @@ enum stage_sim_counter {
 	STAGE_SEEN_RESETS,
 	STAGE_SEEN_RECOVERIES,
 	STAGE_SEEN_RESTORES,
+	STAGE_SEEN_COPIED_MARKS,
 	STAGE_SEEN_DISK_ROLLBACKS,
 	STAGE_SEEN_FORKS,
 	STAGE_SEEN_MISSES,
@@ -94,7 +95,8 @@ struct model_stream {
 
 struct model_stage {
 	struct model_stream *source, *target;
-	char name[2]; /* of the group, and of its mark */
+	char name[2]; /* of the group */
+	char mark_name[4]; /* GROUP@SOURCE; a restore may change the letter of the source */
 	struct id group;
 	struct buffer criteria;
 	bool is_mirror;

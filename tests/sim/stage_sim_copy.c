@@ -283,7 +283,7 @@ static void start(struct stage_copy *copy)
 			.seed = rng_next(&world->rng),
 			.claim = {.group = stage->group, .label = name, .criteria = buffer_bytes(&stage->criteria)},
 			.target = bytes_of_text("target"),
-			.mark_name = name,
+			.mark_name = bytes_of_text(stage->mark_name),
 			.parallel = stage->is_mirror ? 0 : 1 + stage_sim_draw(world, STAGE_SIM_SLOTS),
 			.batch_records = stage_sim_draw(world, 6),
 			.batch_wait = (msec)stage_sim_draw(world, 2) * 100,

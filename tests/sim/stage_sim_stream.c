@@ -82,6 +82,11 @@ static void update_model(struct model_stream *stream, const struct stream_comman
 		add_records(stream, command->batch, writer);
 	if (command->kind == STREAM_SET_MARK)
 		stream->view.stage[writer] = (struct model_mark){mark, stream->view.next, mark.offset};
+	if (command->kind == STREAM_COPY_MARK) {
+		world->count[STAGE_SEEN_COPIED_MARKS]++;
+		stage_sim_expect(world, stage_mark_equal(mark, stream->view.stage[writer].mark),
+			"a stage copies another mark than its last one");
+	}
 	if (command->kind != STREAM_APPEND_STAGED)
 		return;
 	stream->view.stage[writer].mark = mark;

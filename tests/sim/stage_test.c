@@ -24,8 +24,8 @@ static constexpr msec FAULTS_UNTIL = 20000;
 static constexpr msec FINISH_WITHIN = 120000;
 
 static const char *const counter_name[STAGE_SIM_COUNTERS] = {"appends", "refused appends", "standbys", "returns to a mark",
-	"halved outputs", "dismissed records", "reset marks", "recoveries", "restores", "disk rollbacks", "stops at a fork",
-	"stops at a gap", "complete stages"};
+	"halved outputs", "dismissed records", "reset marks", "recoveries", "restores", "copied marks", "disk rollbacks",
+	"stops at a fork", "stops at a gap", "complete stages"};
 
 /* The source and the target of each stage: a chain, a merge, and two paths into one stream. */
 static const size_t layouts[][STAGE_SIM_STAGES][2] = {
@@ -37,7 +37,7 @@ static const size_t layouts[][STAGE_SIM_STAGES][2] = {
 /* What a seed enables, besides crashes, elections and partitions. */
 struct swarm {
 	bool rolls_back[STAGE_SIM_STREAMS]; /* by a recovery, a restore or a copy of the disks */
-	bool trims, skips, resets;
+	bool trims, skips, resets, renames;
 };
 
 static bool one_in(struct stage_world *world, uint64_t count)
@@ -113,7 +113,7 @@ static void reset_mark(struct stage_world *world, struct model_stage *stage)
 
 	stage_sim_log(world, "reset of stage", (size_t)(stage - world->stage), offset);
 	model_stream_commit(stage->target,
-		&(struct stream_command){STREAM_SET_MARK, .mark = {bytes_of_text(stage->name), offset}});
+		&(struct stream_command){STREAM_SET_MARK, .mark = {bytes_of_text(stage->mark_name), offset}});
 	stage->may_miss |= stage->source->is_work_queue;
 	world->count[STAGE_SEEN_RESETS]++;
 }
@@ -139,12 +139,30 @@ static void tend(struct stage_world *world, const struct swarm *swarm, struct mo
 
 /* ---- faults ---- */
 
+/* The operator stops the stages of the old name first, so none of their requests arrives later. */
+static void rename_source(struct stage_world *world, const struct model_stream *stream)
+{
+	char name = (char)('a' + stage_sim_draw(world, 3));
+
+	for (struct stage_copy *copy = world->copy; copy < world->copy + STAGE_SIM_COPIES; copy++) {
+		if (copy->stage->source != stream)
+			continue;
+		stage_copy_kill(copy);
+		model_stream_depose(copy->stage->target);
+		copy->stage->mark_name[2] = name;
+	}
+	stage_sim_drop_requests(world);
+	stage_sim_log(world, "new name of stream", (size_t)(stream - world->stream), (uint64_t)(name - 'a'));
+}
+
 static void roll_back(struct stage_world *world, const struct swarm *swarm, struct model_stream *stream)
 {
 	bool restores = stream->backup.view.run && one_in(world, 2);
 	/* These three can remove the record that shows a rollback of the disks, or skip the comparison. */
 	bool hides_disk_rollback = swarm->trims || swarm->skips || swarm->resets;
 
+	if (restores && swarm->renames)
+		rename_source(world, stream);
 	if (restores)
 		model_stream_restore(stream);
 	else if (!hides_disk_rollback && one_in(world, 2))
@@ -232,6 +250,7 @@ static struct swarm set_up(struct stage_world *world)
 	swarm.trims = one_in(world, 5);
 	swarm.skips = one_in(world, 4);
 	swarm.resets = one_in(world, 4);
+	swarm.renames = !swarm.resets && one_in(world, 2); /* a mark that an operator has set does not name its source */
 	list_init(&world->requests);
 	for (size_t n = 0; n < STAGE_SIM_STREAMS; n++) {
 		swarm.rolls_back[n] = one_in(world, 2);
@@ -243,6 +262,7 @@ static struct swarm set_up(struct stage_world *world)
 		*stage = (struct model_stage){.source = &world->stream[layout[n][0]],
 			.target = &world->stream[layout[n][1]],
 			.name = {(char)('0' + n)},
+			.mark_name = {(char)('0' + n), '@', 'a'},
 			.group = {{(uint8_t)(1 + n)}},
 			.is_mirror = one_in(world, 3)};
 		if (one_in(world, 3))

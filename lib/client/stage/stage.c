@@ -73,6 +73,7 @@ void stage_start_flow(struct stage *stage, const struct stage_answer *answer)
 	if (stage->run != answer->run)
 		stage->counted_end = 0;
 	stage->run = answer->run;
+	stage->first_run = answer->first_run;
 	stage->position = u64_max(answer->offset, stage->mark.offset);
 	stage->forms = (struct form_span){};
 	stage->appender.declared_end = 0;
@@ -281,8 +282,8 @@ static void check_limits(struct stage *stage)
 
 	if (options->count > 0 && stage->records >= options->count)
 		stage_finish(stage, STAGE_EXIT_YES);
-	/* Before the first answer, status 1 would hide a stream that is unreachable. */
-	if (stage->now >= msec_after(stage->started_at, options->run_for) && stage->reporter.answers > 0)
+	/* Before the first verdict, status 1 would hide a stream that is unreachable. */
+	if (stage->now >= msec_after(stage->started_at, options->run_for) && stage->reporter.tenure != 0)
 		stage_finish(stage, stage->records + stage->batched > 0 ? STAGE_EXIT_YES : STAGE_EXIT_NO);
 	if (stage->now >= options->deadline) {
 		stage_fail(stage, STAGE_EXIT_DEADLINE, (struct stage_notice){.kind = STAGE_NOTICE_EXPIRED});

@@ -11,6 +11,9 @@
  * predecessor, whichever process sends it. Everything else can be dropped at any time: the stage then reads the mark, reports
  * it, and starts at the offset in the answer.
  *
+ * A restore can rename the source, and with it the mark. So until the stage has a mark of the source's present run, it looks
+ * for the latest mark of its group that has the source's first run, and copies that one to its own name.
+ *
  * A rollback of all the source's hosts keeps its run. So each subscription starts with the last record that the stage knows,
  * and compares its checksum. The mark has that of the record before it. It covers the time at which the source stored the
  * record, because a merge can copy the same record to the same offset again, after other records than before.
@@ -103,6 +106,7 @@ struct stage_reporter {
 	msec sent_at, due_at;
 	uint64_t reports, answers;
 	uint64_t revision, tenure;
+	uint64_t run, first_run; /* of the source, in the last answer; 0: there was none */
 	enum stage_verdict verdict; /* the last one that describes the group */
 	bool is_accepted; /* the last answer has accepted a mark, of which `mark` is a successor by our own appends */
 	uint64_t first; /* the source's oldest offset when the flow started */
@@ -113,9 +117,11 @@ struct stage_reporter {
 struct stage_appender {
 	struct list *unsent; /* the next batch to send; &batches: none */
 	bool needs_mark; /* no batch is sent until it has been read */
+	bool needs_all_marks; /* the own one may not be the latest */
 	bool is_refused; /* the last append was not stored, so only the first batch is sent */
-	uint64_t mark_ticket, declare_ticket; /* 0: none is in flight */
+	uint64_t mark_ticket, copy_ticket, declare_ticket; /* 0: none is in flight */
 	uint64_t asked_after, read_after; /* `answers` when that query, and the last successful one, were sent */
+	uint64_t copied; /* the number of the mark that is being copied; 0: none is */
 	uint64_t declared_end; /* the last end of a raw input that the target has learnt */
 	uint64_t incompressible; /* batches since the last one that was compressed */
 	struct buffer compressed;
@@ -139,7 +145,7 @@ struct stage {
 	uint64_t mark_checksum; /* of the source's record before it; 0: unknown */
 	bool is_mark_unchecked; /* no subscription has compared that record, or a later one, in reporter.tenure */
 	uint64_t position; /* the offset of the first batch; at least that of the mark */
-	uint64_t run; /* of the source, in which the input is read */
+	uint64_t run, first_run; /* of the source from which the input is read */
 	uint64_t damaged_at; /* the offset of a record that no replica has; UINT64_MAX: none */
 	msec starved_since; /* the source has had records that the subscription does not deliver; MSEC_NEVER: it has not */
 	struct criteria *criteria; /* NULL: none */

@@ -19,6 +19,7 @@ enum stage_side : uint8_t { STAGE_SOURCE, STAGE_TARGET, STAGE_SIDES };
 enum stage_notice_kind : uint8_t {
 	STAGE_NOTICE_VERDICT, /* answer: its verdict has changed */
 	STAGE_NOTICE_WENT_BACK, /* offset: the target has lost the output from there on, or its mark was reset */
+	STAGE_NOTICE_COPIES_MARK, /* mark, offset: of the source's earlier name */
 	STAGE_NOTICE_RECORD_FAILED, /* offset, failure */
 	STAGE_NOTICE_TARGET_FULL,
 	STAGE_NOTICE_OUTAGE, /* side */
@@ -38,6 +39,7 @@ struct stage_notice {
 	enum stage_side side;
 	enum error error;
 	uint64_t offset;
+	struct bytes mark; /* its name */
 	const struct stage_answer *answer;
 	const struct work_failure *failure;
 };

@@ -51,6 +51,7 @@ void stage_source_turn(struct stage *stage)
 	struct stage_report report = {.claim = stage->options.claim,
 		.target = stage->options.target,
 		.revision = reporter->revision,
+		.run = reporter->run,
 		.mark = stage->mark,
 		.checked_in = stage->is_mark_unchecked ? 0 : reporter->tenure,
 		.activity = activity_of(stage),
@@ -177,8 +178,11 @@ static void obey(struct stage *stage, const struct stage_answer *answer)
 static void on_answer(struct stage *stage, const struct stage_answer *answer)
 {
 	struct stage_reporter *reporter = &stage->reporter;
+	bool must_wait = answer->verdict == STAGE_REPEAT && answer->run == reporter->run;
 
 	reporter->answers++;
+	reporter->run = answer->run;
+	reporter->first_run = answer->first_run;
 	reporter->is_accepted = answer->verdict <= STAGE_MISSED;
 	if (answer->verdict <= STAGE_FORKED) {
 		reporter->revision = answer->revision;
@@ -187,7 +191,7 @@ static void on_answer(struct stage *stage, const struct stage_answer *answer)
 		reporter->tenure = answer->tenure;
 	}
 	if (answer->verdict == STAGE_READ_MARK || answer->verdict == STAGE_REPEAT) {
-		stage_source_report_within(stage, answer->verdict == STAGE_REPEAT ? REPEAT_AFTER : 0);
+		stage_source_report_within(stage, must_wait ? REPEAT_AFTER : 0);
 		return;
 	}
 	if (stage->phase == STAGE_LEAVING) {

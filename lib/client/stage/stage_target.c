@@ -10,7 +10,7 @@ static struct stage_mark mark_after(const struct stage *stage, const struct stag
 
 static struct stream_mark stored_after(const struct stage *stage, const struct stage_batch *batch)
 {
-	return (struct stream_mark){stage->options.mark_name, batch->end, stage->run, batch->checksum};
+	return (struct stream_mark){stage->options.mark_name, batch->end, stage->run, batch->checksum, stage->first_run};
 }
 
 /* The target starts a new input at a new id, so the id depends only on the input, and not on this process. */
@@ -66,11 +66,12 @@ static uint64_t propose(struct stage *stage, const struct buffer *command)
 		&(struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true, .bytes = buffer_bytes(command)});
 }
 
-static void ask_for_mark(struct stage *stage)
+static void ask_for_marks(struct stage *stage)
 {
+	struct id key = stage->appender.needs_all_marks ? (struct id){} : stream_mark_key(stage->options.mark_name);
+
 	buffer_clear(&stage->scratch);
-	stream_query_encode(&(struct stream_query){STREAM_QUERY_MARKS, .id = stream_mark_key(stage->options.mark_name)},
-		&stage->scratch);
+	stream_query_encode(&(struct stream_query){STREAM_QUERY_MARKS, .id = key}, &stage->scratch);
 	stage->appender.asked_after = stage->reporter.answers;
 	stage->appender.mark_ticket = stage_link_send(stage, STAGE_TARGET,
 		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&stage->scratch)});
@@ -104,7 +105,7 @@ void stage_target_turn(struct stage *stage)
 
 	if (appender->needs_mark) {
 		if (is_quiet)
-			ask_for_mark(stage);
+			ask_for_marks(stage);
 		return;
 	}
 	if (is_quiet && stage_target_owes_declaration(stage))
@@ -170,7 +171,58 @@ static void adopt_mark(struct stage *stage, struct stage_mark mark)
 	stage_source_report_within(stage, 0);
 }
 
-static bool on_mark(struct stage *stage, const struct client_fact *fact)
+static struct stream_mark find_mark(struct stream_marks marks, struct bytes name)
+{
+	struct stream_mark mark;
+
+	do
+		mark = stream_marks_take(&marks);
+	while (mark.number > 0 && !bytes_equal(mark.name, name));
+	return mark;
+}
+
+static bool is_later(struct stream_mark mark, struct stream_mark other)
+{
+	uint64_t count = stream_run_count(mark.run), other_count = stream_run_count(other.run);
+
+	return count > other_count || (count == other_count && mark.number > other.number);
+}
+
+static bool may_be_outdated(const struct stage *stage, struct stream_mark own)
+{
+	bool is_reset = own.number > 0 && own.run == 0;
+
+	return !is_reset && stream_run_count(own.run) < stream_run_count(stage->reporter.run);
+}
+
+/* `own`, or a later mark that the group has set under another name of the source. */
+static struct stream_mark latest_mark(const struct stage *stage, struct stream_marks marks, struct stream_mark own)
+{
+	struct stream_mark latest = own;
+
+	for (struct stream_mark mark = stream_marks_take(&marks); mark.number > 0; mark = stream_marks_take(&marks))
+		if (mark.first_run == stage->reporter.first_run &&
+			stream_mark_is_of_group(mark.name, stage->options.claim.label) && is_later(mark, latest))
+			latest = mark;
+	return latest;
+}
+
+/* The stage reads the marks again afterwards. */
+static void copy_mark(struct stage *stage, struct stream_mark from, struct stream_mark own)
+{
+	struct stream_command copy = {STREAM_COPY_MARK, .expected = own.number, .expected_history = stream_mark_history(own),
+		.mark = from};
+
+	if (stage->appender.copied != from.number)
+		stage_notify(stage, (struct stage_notice){STAGE_NOTICE_COPIES_MARK, .offset = from.number, .mark = from.name});
+	stage->appender.copied = from.number;
+	copy.mark.name = stage->options.mark_name;
+	buffer_clear(&stage->scratch);
+	stream_command_encode(&copy, &stage->scratch);
+	stage->appender.copy_ticket = propose(stage, &stage->scratch);
+}
+
+static bool on_marks(struct stage *stage, const struct client_fact *fact)
 {
 	struct stream_marks marks;
 
@@ -181,9 +233,20 @@ static bool on_mark(struct stage *stage, const struct client_fact *fact)
 		stage_fail_request(stage, STAGE_TARGET, ERROR_MALFORMED);
 		return false;
 	}
-	struct stream_mark stored = stream_marks_take(&marks);
+	struct stream_mark stored = find_mark(marks, stage->options.mark_name);
 	struct stage_mark mark = {stored.run, stored.number};
+	bool has_all = stage->appender.needs_all_marks;
 
+	stage->appender.needs_all_marks = may_be_outdated(stage, stored);
+	if (stage->appender.needs_all_marks && !has_all)
+		return true;
+	struct stream_mark latest = stage->appender.needs_all_marks ? latest_mark(stage, marks, stored) : stored;
+
+	if (!stream_mark_has_value_of(latest, stored)) {
+		copy_mark(stage, latest, stored);
+		return true;
+	}
+	stage->appender.copied = 0;
 	if (is_own_mark(stage, mark, stored.checksum))
 		confirm(stage, mark);
 	else if (!stage_mark_equal(mark, stage->mark) || stored.checksum != stage->mark_checksum)
@@ -211,18 +274,11 @@ static void keep_plain(struct stage_batch *batch)
 	buffer_fini(&batch->forwarded);
 }
 
-static bool on_append_result(struct stage *stage, struct stage_batch *batch, const struct client_fact *fact)
+/* Of an append, or of a copy of a mark. */
+static bool is_applied(struct stage *stage, const struct client_fact *fact)
 {
 	struct stream_result result;
 
-	batch->ticket = 0;
-	stage->appender.is_refused = true;
-	if (batch->is_compressed && stream_result_refuses_compression(fact->reason, fact->bytes)) {
-		keep_plain(batch);
-		buffer_clear(&batch->command);
-		encode(stage, batch);
-		return false;
-	}
 	if (fact->reason != OK && fact->reason != ERROR_MALFORMED)
 		return false;
 	if (fact->reason != OK || stream_result_decode(fact->bytes, &result) != OK || result.kind == STREAM_INVALID) {
@@ -231,9 +287,23 @@ static bool on_append_result(struct stage *stage, struct stage_batch *batch, con
 	}
 	if (result.kind == STREAM_OVER_LIMIT)
 		stage_fail(stage, STAGE_EXIT_DATA, (struct stage_notice){.kind = STAGE_NOTICE_MARKS_FULL});
-	else if (result.kind == STREAM_APPLIED)
-		confirm(stage, mark_after(stage, batch));
 	return result.kind == STREAM_APPLIED;
+}
+
+static bool on_append_result(struct stage *stage, struct stage_batch *batch, const struct client_fact *fact)
+{
+	batch->ticket = 0;
+	stage->appender.is_refused = true;
+	if (batch->is_compressed && stream_result_refuses_compression(fact->reason, fact->bytes)) {
+		keep_plain(batch);
+		buffer_clear(&batch->command);
+		encode(stage, batch);
+		return false;
+	}
+	if (!is_applied(stage, fact))
+		return false;
+	confirm(stage, mark_after(stage, batch));
+	return true;
 }
 
 bool stage_target_on_result(struct stage *stage, const struct client_fact *fact)
@@ -241,7 +311,11 @@ bool stage_target_on_result(struct stage *stage, const struct client_fact *fact)
 	struct stage_appender *appender = &stage->appender;
 
 	if (fact->ticket == appender->mark_ticket)
-		return on_mark(stage, fact);
+		return on_marks(stage, fact);
+	if (fact->ticket == appender->copy_ticket) {
+		appender->copy_ticket = 0;
+		return is_applied(stage, fact);
+	}
 	if (fact->ticket == appender->declare_ticket) {
 		appender->declare_ticket = 0;
 		if (fact->reason != OK)
@@ -263,6 +337,6 @@ void stage_target_reset(struct stage *stage)
 	LIST_EACH_OF (struct stage_batch, batch, place, &stage->batches)
 		batch->ticket = 0;
 	stage->appender.unsent = stage->batches.next;
-	stage->appender.mark_ticket = stage->appender.declare_ticket = 0;
+	stage->appender.mark_ticket = stage->appender.copy_ticket = stage->appender.declare_ticket = 0;
 	stage->appender.needs_mark = true;
 }

@@ -6,8 +6,8 @@
 #include "streams/ledger/checkpoint.h"
 
 #define REPORT_KIND 48 /* it differs from the kinds of group_operation.h and stream_lease.h */
-#define REPORT_FIELDS 20
-#define ANSWER_FIELDS 11
+#define REPORT_FIELDS 21
+#define ANSWER_FIELDS 12
 #define START_MAX (UINT64_C(1) << 60) /* an offset, or msec */
 
 bool stage_report_is(struct bytes body)
@@ -44,6 +44,7 @@ void stage_report_encode(const struct stage_report *report, struct buffer *out)
 	cbor_put_uint(out, report->failed_offset);
 	stream_failure_put(out, &report->failure);
 	cbor_put_uint(out, report->checked_in);
+	cbor_put_uint(out, report->run);
 }
 
 enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
@@ -71,6 +72,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 	read.failed_offset = cbor_uint(&in);
 	read.failure = stream_failure_get(&in);
 	read.checked_in = cbor_uint(&in);
+	read.run = cbor_uint(&in);
 	if (cbor_end(&in) != OK || kind != REPORT_KIND || claim->holder == 0 || !card_is_name(claim->label) ||
 		!checkpoint_is_filter(claim->criteria) || !stage_target_is_valid(read.target))
 		return ERROR_MALFORMED;
@@ -81,7 +83,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 void stage_answer_encode(const struct stage_answer *answer, struct buffer *out)
 {
 	const uint64_t number[] = {answer->verdict, answer->revision, answer->run, answer->offset, answer->attempts,
-		(uint64_t)answer->wait, answer->first, answer->next, answer->tenure};
+		(uint64_t)answer->wait, answer->first, answer->next, answer->tenure, answer->first_run};
 
 	cbor_put_array(out, ANSWER_FIELDS);
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
@@ -105,6 +107,7 @@ enum error stage_answer_decode(struct bytes encoded, struct stage_answer *out)
 	read.first = cbor_uint_up_to(&in, INT64_MAX);
 	read.next = cbor_uint_up_to(&in, INT64_MAX);
 	read.tenure = cbor_uint(&in);
+	read.first_run = cbor_uint(&in);
 	read.criteria = cbor_bytes(&in);
 	read.target = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || !checkpoint_is_filter(read.criteria) ||

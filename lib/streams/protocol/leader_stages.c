@@ -11,8 +11,8 @@
  *          confirmed one was stored, and a failure counts once.
  *      G4  A mark is accepted only if the source still has the history in which it was made.
  *      G5  An answer waits for the commit of every change before it.
- *      G6  A missing mark is not accepted if the confirmed one is of an earlier run. A restore may have renamed the source,
- *          and the target then has the mark under the old name. An operator who sets the target discards the confirmed mark.
+ *      G6  A missing mark is not accepted if the confirmed one may predate a restore. That may have renamed the source, and
+ *          the stage cannot recognize an old name's mark that an operator has set. An operator who sets the target accepts it.
  *      G7  A mark of the present run proves a rollback of all hosts if it is beyond the end, or comes with a revision that the
  *          group has not reached. New records would hide that, so the group then accepts only a mark that an operator has set.
  *      G8  A mark that was not checked in this leader's tenure does not advance the position while the record before it is
@@ -160,9 +160,10 @@ static uint64_t fork_offset(const struct crew *crew, struct stage_mark mark)
 /* G6 */
 static bool may_be_renamed(const struct crew *crew, struct stage_mark mark)
 {
-	uint64_t run = crew->stage->stored.confirmed.run;
+	struct stage_mark confirmed = crew->stage->stored.confirmed;
 
-	return mark.offset == 0 && run != 0 && run != RUN_ROLLED_BACK && run != crew->producer->run;
+	return mark.offset == 0 && confirmed.offset > 0 && crew->producer->past->runs > 1 && confirmed.run != RUN_ROLLED_BACK &&
+		confirmed.run != crew->producer->run;
 }
 
 /* A target that has a mark was filled by an earlier group of this name, which the start options were meant for. */
@@ -214,6 +215,8 @@ static enum stage_verdict admit(struct producer *producer, msec now, const struc
 
 	if (!(producer->storable & SKILL_V0_9))
 		return producer->storable != 0 ? STAGE_GATED : STAGE_REPEAT; /* a new leader has no capabilities yet */
+	if (report->run != producer->run)
+		return STAGE_REPEAT;
 	if (report->claim.criteria.size > 0 && criteria_new(report->claim.criteria, &criteria) != OK)
 		return STAGE_MALFORMED;
 	bool may_omit_filter = criteria == NULL && producer->options.requires_groups;
@@ -270,10 +273,18 @@ static void confirm_mark(struct crew *crew, msec now, struct stage_mark mark)
 
 void crew_stage_set_target(struct crew *crew, msec now, struct bytes target)
 {
+	struct checkpoint_stage *stored = &crew->stage->stored;
+	bool is_rolled_back = stored->confirmed.run == RUN_ROLLED_BACK;
+
 	ASSERT(stage_target_is_valid(target));
-	memcpy(crew->stage->target, target.data, target.size);
-	crew->stage->stored.target.size = target.size;
-	confirm_mark(crew, now, (struct stage_mark){});
+	if (!bytes_equal(target, stored->target)) {
+		memcpy(crew->stage->target, target.data, target.size);
+		stored->target.size = target.size;
+		confirm_mark(crew, now, (struct stage_mark){.run = is_rolled_back ? RUN_ROLLED_BACK : 0}); /* G7 */
+	} else if (may_be_renamed(crew, (struct stage_mark){})) {
+		stored->confirmed.run = crew->producer->run; /* G6 */
+		stored->revision++;
+	}
 }
 
 /* G10, for a group that an operator has created. */
@@ -399,6 +410,7 @@ static struct stage_answer describe(const struct crew *crew, msec now, enum stag
 	return (struct stage_answer){.verdict = verdict,
 		.revision = crew->stage->stored.revision,
 		.run = producer->run,
+		.first_run = producer->past->run[0].number,
 		.offset = position_of(crew),
 		.attempts = record != NULL ? record->attempts : 0,
 		.wait = account_next_due(crew->account, &due) != NULL ? msec_max(due - now, 0) : 0,
@@ -416,7 +428,11 @@ bool leader_report_stage(struct producer *producer, msec now, uint64_t request, 
 	if (verdict == STAGE_PROCEED && crew->stage->calls.count - crew->stage->calls.first >= CALLS_MAX)
 		verdict = STAGE_REPEAT;
 	if (verdict != STAGE_PROCEED) {
-		*refusal = (struct stage_answer){.verdict = verdict, .first = producer_first(producer), .next = producer->next};
+		*refusal = (struct stage_answer){.verdict = verdict,
+			.run = producer->run,
+			.first_run = producer->past->run[0].number,
+			.first = producer_first(producer),
+			.next = producer->next};
 		refusal->target = crew != NULL ? crew_stage_stored(crew).target : bytes_of(NULL, 0);
 		return false;
 	}

@@ -15,6 +15,11 @@
 #define STREAM_RUNS_MAX 1024
 
 /* A run is one start of a producer. A persistent run's number has the start count in its high half and a random low half. */
+static inline uint64_t stream_run_count(uint64_t run)
+{
+	return run >> 32;
+}
+
 static inline bool stream_run_is_persistent(uint64_t run)
 {
 	return run >> 32 > 0 && run >> 32 < 1u << 20;

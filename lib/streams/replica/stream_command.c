@@ -47,6 +47,7 @@ static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_APPEND_ONCE] = ID | OFFSET | CONFIRMED | BATCH | IDS | OMITTED,
 	[STREAM_AGE_IDS] = TERM | OFFSET | EXPECTED | VERSION,
 	[STREAM_PATCH_GROUP] = ID | TERM | EXPECTED | VERSION | BYTES,
+	[STREAM_COPY_MARK] = EXPECTED | EXPECTED_HISTORY | MARK,
 };
 
 static size_t item_count(unsigned set)
@@ -139,7 +140,7 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 	}
 	if (cbor_end(&in) != OK || (set & BATCH && (!stream_batch_next(&read.bytes, &read.batch) || read.bytes.size > 0)))
 		return ERROR_MALFORMED;
-	if (read.mark.run != 0 && read.kind != STREAM_APPEND_STAGED)
+	if (read.mark.run != 0 && !(set & EXPECTED_HISTORY))
 		return ERROR_MALFORMED;
 	if (read.is_verified && !stream_command_has_compressed(&read))
 		return ERROR_MALFORMED;
@@ -194,8 +195,7 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 		return store_settings_has(&edit, SETTING_QUOTA) ? SKILL_V0_9 : store_settings_needs(&edit);
 	if (stream_command_decode(encoded, &command) != OK)
 		return 0;
-	if (command.kind == STREAM_RESTORE_FORMS || command.kind == STREAM_APPEND_STAGED ||
-		command.kind == STREAM_APPEND_ONCE || command.kind == STREAM_AGE_IDS || command.kind == STREAM_PATCH_GROUP)
+	if (command.kind >= STREAM_RESTORE_FORMS)
 		return SKILL_V0_9;
 	if (command.kind == STREAM_RESTORE_ITEMS)
 		return stream_state_items_needs(command.bytes);
@@ -211,7 +211,7 @@ bool stream_command_needs_serve(struct bytes encoded)
 	struct stream_command command;
 
 	return stream_command_decode(encoded, &command) != OK ||
-		(!stream_command_is_append(&command) && command.kind != STREAM_DECLARE);
+		(!stream_command_is_append(&command) && command.kind != STREAM_DECLARE && command.kind != STREAM_COPY_MARK);
 }
 
 bool stream_command_needs_work(struct bytes encoded)

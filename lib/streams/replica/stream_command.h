@@ -82,10 +82,12 @@ enum stream_command_kind {
 	 * As PUT_GROUP, for a group that exists with exactly the version `expected`. bytes: as in ledger/checkpoint_patch.h.
 	 * Rejected if the stored checkpoint is malformed, or the result could be too large. Needs SKILL_V0_9.
 	 */
-	STREAM_PATCH_GROUP
+	STREAM_PATCH_GROUP,
+	/* expected, expected_history: as in APPEND_STAGED. Sets `mark`, if a stored mark has its value. Needs SKILL_V0_9. */
+	STREAM_COPY_MARK
 };
 
-#define STREAM_COMMAND_LAST STREAM_PATCH_GROUP
+#define STREAM_COMMAND_LAST STREAM_COPY_MARK
 
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */
 struct stream_command {

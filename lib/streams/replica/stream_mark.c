@@ -38,6 +38,12 @@ struct bytes stream_mark_name_of_stage(struct bytes source, struct bytes group, 
 	return bytes_of(room, size);
 }
 
+bool stream_mark_is_of_group(struct bytes name, struct bytes group)
+{
+	return name.size > group.size && bytes_equal(bytes_of(name.data, group.size), group) &&
+		memrchr(name.data, '@', name.size) == name.data + group.size;
+}
+
 struct id stream_mark_key(struct bytes name)
 {
 	return id_hash(name);
@@ -45,7 +51,7 @@ struct id stream_mark_key(struct bytes name)
 
 static size_t field_count(struct stream_mark mark)
 {
-	return mark.run == 0 ? 2 : mark.checksum == 0 ? 3 : 4;
+	return mark.run == 0 ? 2 : mark.first_run != 0 ? 5 : mark.checksum != 0 ? 4 : 3;
 }
 
 void stream_mark_put(struct buffer *out, struct stream_mark mark)
@@ -57,19 +63,22 @@ void stream_mark_put(struct buffer *out, struct stream_mark mark)
 	cbor_put_uint(out, mark.number);
 	if (fields >= 3)
 		cbor_put_uint(out, mark.run);
-	if (fields == 4)
+	if (fields >= 4)
 		cbor_put_uint(out, mark.checksum);
+	if (fields == 5)
+		cbor_put_uint(out, mark.first_run);
 }
 
 struct stream_mark stream_mark_get(struct cbor *in)
 {
-	size_t fields = cbor_array(in, 4);
+	size_t fields = cbor_array(in, 5);
 	struct stream_mark mark;
 
 	mark.name = cbor_bytes(in);
 	mark.number = cbor_uint_up_to(in, NUMBERING_MAX);
 	mark.run = fields >= 3 ? cbor_uint(in) : 0;
-	mark.checksum = fields == 4 ? cbor_uint(in) : 0;
+	mark.checksum = fields >= 4 ? cbor_uint(in) : 0;
+	mark.first_run = fields == 5 ? cbor_uint(in) : 0;
 	if (mark.name.size > STREAM_MARK_NAME_MAX || fields != field_count(mark))
 		cbor_fail(in);
 	return mark;

@@ -21,12 +21,18 @@ struct stream_mark {
 	uint64_t number; /* 0: the publisher has no mark */
 	uint64_t run; /* 0: it is a publisher's, or an operator has set it */
 	uint64_t checksum; /* with a run: of the source's record before the number (stage/stage_input.h); 0: none */
+	uint64_t first_run; /* with a run: of the source, which keeps it through a restore under any name; 0: unknown */
 };
 
 /* Differs between two marks with one number whose stages have read different records. */
 static inline uint64_t stream_mark_history(struct stream_mark mark)
 {
 	return mark.run ^ mark.checksum;
+}
+
+static inline bool stream_mark_has_value_of(struct stream_mark mark, struct stream_mark other)
+{
+	return mark.number == other.number && stream_mark_history(mark) == stream_mark_history(other);
 }
 
 /* The answer to STREAM_QUERY_MARKS, which is the CBOR array [next, bytes]. */
@@ -38,9 +44,10 @@ struct stream_marks {
 bool stream_mark_is_name(struct bytes name); /* for clients; a replica checks only the size */
 /* GROUP@SOURCE, in `room`. If that is too long, its end is replaced by a hash. */
 struct bytes stream_mark_name_of_stage(struct bytes source, struct bytes group, char room[STREAM_MARK_NAME_MAX]);
+bool stream_mark_is_of_group(struct bytes name, struct bytes group); /* it is GROUP@SOURCE, and SOURCE has no @ */
 struct id stream_mark_key(struct bytes name);
 
-/* As the CBOR array [name, number, run, checksum], without final zeros after the number. A run needs SKILL_V0_9. */
+/* As CBOR [name, number, run, checksum, first run], without final zeros after the number. A run needs SKILL_V0_9. */
 void stream_mark_put(struct buffer *out, struct stream_mark mark);
 struct stream_mark stream_mark_get(struct cbor *in);
 MUST_CHECK enum error stream_mark_decode(struct bytes encoded, struct stream_mark *out); /* needs a name and a number */

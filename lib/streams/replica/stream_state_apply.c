@@ -193,15 +193,29 @@ static enum stream_result_kind declare(struct stream_state *state, const struct 
 	return STREAM_APPLIED;
 }
 
-static enum stream_result_kind append_staged(struct stream_state *state, const struct stream_command *command,
-	struct stream_result *result)
+static bool has_expected_mark(const struct stream_state *state, const struct stream_command *command)
 {
 	struct stream_mark stored = stream_state_mark(state, command->mark.name);
 
+	return stored.number == command->expected && stream_mark_history(stored) == command->expected_history;
+}
+
+static enum stream_result_kind copy_mark(struct stream_state *state, const struct stream_command *command)
+{
+	if (command->mark.run == 0)
+		return STREAM_INVALID;
+	if (!has_expected_mark(state, command) || !stream_state_has_mark_value(state, command->mark))
+		return STREAM_OUT_OF_ORDER;
+	return set_mark(state, command->mark);
+}
+
+static enum stream_result_kind append_staged(struct stream_state *state, const struct stream_command *command,
+	struct stream_result *result)
+{
 	if (!is_valid_append(&state->summary, command) || command->mark.number <= command->expected || command->mark.run == 0 ||
 		command->version > RECORD_FORM_DELIMITED)
 		return STREAM_INVALID;
-	if (stored.number != command->expected || stream_mark_history(stored) != command->expected_history)
+	if (!has_expected_mark(state, command))
 		return STREAM_OUT_OF_ORDER;
 	enum stream_result_kind kind = set_mark(state, command->mark);
 
@@ -396,6 +410,8 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 		return age_ids(&state->ids, command);
 	case STREAM_SET_MARK:
 		return set_mark(state, command->mark);
+	case STREAM_COPY_MARK:
+		return copy_mark(state, command);
 	case STREAM_DECLARE:
 		return declare(state, command);
 	case STREAM_PUT_GROUP:

@@ -74,6 +74,7 @@ uint64_t stream_state_find_floor(struct stream_state *state); /* see stream_stat
 bool stream_state_admits_group(const struct stream_state *state, const struct stream_command *put);
 
 struct stream_mark stream_state_mark(const struct stream_state *state, struct bytes name); /* zero: none */
+bool stream_state_has_mark_value(const struct stream_state *state, struct stream_mark mark); /* under any name */
 bool stream_state_put_mark(struct stream_state *state, struct stream_mark mark); /* false: there is no room for a new name */
 void stream_state_clear_marks(struct stream_state *state);
 void stream_state_list_marks(const struct stream_state *state, const struct id *key, struct buffer *answer);

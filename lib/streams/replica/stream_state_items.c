@@ -257,15 +257,28 @@ uint64_t stream_state_items_needs(struct bytes items)
 
 /* ---- marks ---- */
 
-struct stream_mark stream_state_mark(const struct stream_state *state, struct bytes name)
+static struct stream_mark mark_of(const struct blob *item)
 {
-	struct id key = stream_mark_key(name);
-	const struct blob *item = id_table_get(&state->marks, &key);
 	struct stream_mark mark = {.number = 0};
 	enum error error = item ? stream_mark_decode(body_of(blob_bytes(item)), &mark) : OK;
 
 	ASSERT(error == OK);
 	return mark;
+}
+
+struct stream_mark stream_state_mark(const struct stream_state *state, struct bytes name)
+{
+	struct id key = stream_mark_key(name);
+
+	return mark_of(id_table_get(&state->marks, &key));
+}
+
+bool stream_state_has_mark_value(const struct stream_state *state, struct stream_mark mark)
+{
+	for (size_t i = 0; i < state->marks.count; i++)
+		if (stream_mark_has_value_of(mark_of(state->marks.slot[i].value), mark))
+			return true;
+	return false;
 }
 
 static void remove_mark(struct stream_state *state, struct id key)

@@ -131,7 +131,7 @@ static void each_request_to_a_stream_needs_its_verb(void **state)
 		{SERVE, .command.kind = STREAM_RESTORE_BEGIN}, {READ | WRITE | WORK | SERVE, .query.kind = STREAM_QUERY_INFO},
 		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_RECORDS},
 		{WRITE | SERVE, .command.kind = STREAM_APPEND_NUMBERED}, {SERVE, .command.kind = STREAM_SET_MARK},
-		{WRITE | SERVE, .command.kind = STREAM_APPEND_STAGED},
+		{WRITE | SERVE, .command.kind = STREAM_APPEND_STAGED}, {WRITE | SERVE, .command.kind = STREAM_COPY_MARK},
 		{READ | WRITE | WORK | SERVE, .query.kind = STREAM_QUERY_MARKS},
 		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_ITEMS}, {WORK | SERVE, .to_leader.id = 1}};
 

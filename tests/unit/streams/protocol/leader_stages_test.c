@@ -85,6 +85,7 @@ static struct stage_report report_of(const struct bench *bench, uint64_t holder,
 	return (struct stage_report){.claim = {group, holder, .label = bytes_of_text("g")},
 		.target = bytes_of_text("out"),
 		.revision = bench->answer.revision,
+		.run = RUN,
 		.checked_in = bench->answer.tenure,
 		.activity = activity,
 		.failure = WORK_FAILURE(1)};
@@ -268,6 +269,36 @@ static void a_mark_that_was_checked_under_another_leader_moves_nothing(void **st
 	assert_int_equal(bench->answer.offset, 5);
 }
 
+static void a_report_needs_the_present_run(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 1, STAGE_IS_IDLE);
+
+	report.run = 0;
+	assert_int_equal(send_report(bench, report), STAGE_REPEAT);
+	assert_int_equal(bench->answer.run, RUN);
+	assert_int_equal(bench->answer.first_run, RUN);
+}
+
+static void setting_the_same_target_keeps_a_rewind_and_no_target_hides_a_rollback(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 1, STAGE_IS_IDLE);
+
+	(void)operate(bench, (struct group_operation){OPERATION_REWIND, .offset = 4});
+	(void)operate(bench, (struct group_operation){OPERATION_EDIT, .target = report.target});
+	assert_int_equal(backlog_of(bench).records, RECORDS - 4);
+
+	report.mark = (struct stage_mark){RUN, RECORDS + 1};
+	assert_int_equal(send_report(bench, report), STAGE_FORKED);
+	report.target = bytes_of_text("other");
+	(void)operate(bench, (struct group_operation){OPERATION_EDIT, .target = report.target});
+	report.mark.offset = RECORDS; /* as if the source had grown */
+	assert_int_equal(send_report(bench, report), STAGE_READ_MARK);
+	report.revision = bench->answer.revision;
+	assert_int_equal(send_report(bench, report), STAGE_FORKED);
+}
+
 static void the_group_refuses_claims_and_other_targets(void **state)
 {
 	struct bench *bench = *state;
@@ -294,6 +325,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(after_a_rollback_only_a_reset_mark_is_accepted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_running_stage_detects_a_rollback_that_new_records_hide, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_mark_that_was_checked_under_another_leader_moves_nothing, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_report_needs_the_present_run, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(setting_the_same_target_keeps_a_rewind_and_no_target_hides_a_rollback, set_up,
+			tear_down),
 		cmocka_unit_test_setup_teardown(the_group_refuses_claims_and_other_targets, set_up, tear_down),
 	};
 

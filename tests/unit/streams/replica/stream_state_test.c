@@ -241,6 +241,30 @@ static void a_staged_batch_needs_the_number_and_the_history_of_its_mark(void **u
 	state.ops->free(state.self);
 }
 
+static void a_copy_of_a_mark_needs_the_original_and_the_expected_mark(void **unused)
+{
+	const struct stream_mark none = {}, first = {bytes_of_text("g@b"), 5, 7, 1, 7}, second = {.number = 9, .run = 7};
+	struct stream_command copy = {STREAM_COPY_MARK, .mark = first};
+	struct state state = started(1, STREAM_KEEP_ALL);
+
+	(void)unused;
+	assert_int_equal(apply(&state, copy).kind, STREAM_OUT_OF_ORDER);
+	assert_int_equal(append_staged(&state, none, first, 1), STREAM_APPLIED);
+	assert_int_equal(apply(&state, copy).kind, STREAM_APPLIED);
+	assert_int_equal(append_staged(&state, first, second, 1), STREAM_APPLIED);
+	copy.mark.number = second.number;
+	copy.mark.checksum = 0;
+	assert_int_equal(apply(&state, copy).kind, STREAM_OUT_OF_ORDER);
+	copy.expected = first.number;
+	copy.expected_history = stream_mark_history(first);
+	assert_int_equal(apply(&state, copy).kind, STREAM_APPLIED);
+	assert_int_equal(stream_state_mark_count(&state), 2);
+	assert_true(stream_mark_is_of_group(first.name, bytes_of_text("g")));
+	assert_false(stream_mark_is_of_group(bytes_of_text("g2@b"), bytes_of_text("g")));
+	assert_false(stream_mark_is_of_group(bytes_of_text("g@2@b"), bytes_of_text("g")));
+	state.ops->free(state.self);
+}
+
 static void the_mark_of_a_stage_is_gated_and_has_a_valid_name(void **unused)
 {
 	static const uint8_t items[] = {0x46, 4, 0x83, 0x41, 'a', 7, 1};
@@ -346,6 +370,7 @@ int main(void)
 		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
 		cmocka_unit_test(a_numbered_batch_needs_its_mark_and_room_for_its_name),
 		cmocka_unit_test(a_staged_batch_needs_the_number_and_the_history_of_its_mark),
+		cmocka_unit_test(a_copy_of_a_mark_needs_the_original_and_the_expected_mark),
 		cmocka_unit_test(the_mark_of_a_stage_is_gated_and_has_a_valid_name),
 		cmocka_unit_test(a_new_retention_waits_for_the_end_of_a_restore),
 		cmocka_unit_test(a_restore_replaces_the_marks_and_hides_them_until_its_end),

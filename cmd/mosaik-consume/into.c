@@ -204,6 +204,7 @@ static void start_stage(struct into_program *program)
 			.seed = seed,
 			.claim = claim_of(program),
 			.target = bytes_of_text(settings->into),
+			.network = bytes_get_be64(program->target_network.public_id.byte),
 			.mark_name = stream_mark_name_of_stage(bytes_of_text(program->stream[STAGE_SOURCE]),
 				bytes_of_text(settings->as), program->mark_name),
 			.origin = blob_bytes(program->origin),

@@ -70,36 +70,44 @@ static void report_other_group(const struct into_program *program, const struct 
 		report_other_target(program, answer->target);
 }
 
-static void report_missing_mark(const struct into_program *program)
+static void report_unclear_mark(const struct into_program *program, const struct stage_notice *notice)
 {
 	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
+	char other[STREAM_MARK_NAME_MAX + 1];
 
+	snprintf(other, sizeof other, "%.*s", (int)notice->mark.size, (const char *)notice->mark.data);
 	report("rolled-back", nullptr,
-		"stream '%s' was restored or recovered, and '%s' has no mark '%s'. If the source had another name, find "
-		"the old mark with %s, and give its number to %s, or the offset at which the restore ended if that is lower. "
-		"If '%s' has none of the output, run %s",
-		source, target, program->mark_name, ADVICE("mosaik stream marks %s", target),
-		ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name), target,
-		ADVICE("mosaik stream edit %s --as %s --into %s", source, program->settings->as, target));
+		"stream '%s' was restored or recovered, and '%s' has no mark '%s', but the mark '%s' at offset %" PRIu64
+		". If that was this stage's, run %s with that offset, or with the one at which the restore ended if it is lower. "
+		"Otherwise start that mark's stage first, or delete an unused mark with %s",
+		source, target, program->mark_name, other, notice->offset,
+		ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name),
+		ADVICE("mosaik stream reset-mark %s %s 0", target, other));
 }
 
-static void report_fork(const struct into_program *program, uint64_t offset)
+static void report_fork(const struct into_program *program, const struct stage_answer *answer)
 {
 	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
 	const char *const hints[] = {"if a stage writes the source, first see 'Restore a pipeline' in mosaik-delivery(7)",
 		"if another network has a stage with the same names, delete this group and use another --as instead", nullptr};
-	char number[24] = "OFFSET", lookup[TEXT_SIZE] = "";
+	char number[24] = "OFFSET", rest[TEXT_SIZE] = "";
+	uint64_t offset = answer->offset;
 
 	if (offset == STAGE_OFFSET_UNKNOWN)
-		snprintf(lookup, sizeof lookup, ", with the offset from %s",
+		snprintf(rest, sizeof rest, ", with the offset from %s",
 			ADVICE("mosaik stream groups %s %s", source, program->settings->as));
 	else
 		snprintf(number, sizeof number, "%" PRIu64, offset);
+	if (offset < answer->run_start)
+		snprintf(rest, sizeof rest,
+			". That repeats the output of any restored record from there on that the target has. If it has all of them, "
+			"as when the backup was the target's own, give %" PRIu64 " instead",
+			answer->run_start);
 	report("rolled-back", hints,
 		"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
 		" whose output is in '%s'; to skip none of its new records, run %s in the target's network%s",
 		source, program->stage.mark.offset, target,
-		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, number), lookup);
+		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, number), rest);
 }
 
 static void report_refusal(const struct into_program *program, const struct stage_answer *answer)
@@ -114,12 +122,14 @@ static void report_refusal(const struct into_program *program, const struct stag
 			"stream '%s' has deleted the records from offset %" PRIu64
 			" to %s, and '%s' lacks their output; to continue without them, run %s",
 			source, answer->offset, first, target, ADVICE("mosaik stream rewind %s %s %s", source, group, first));
-	else if (answer->verdict == STAGE_FORKED && program->stage.mark.offset == 0)
-		report_missing_mark(program);
 	else if (answer->verdict == STAGE_FORKED)
-		report_fork(program, answer->offset);
+		report_fork(program, answer);
 	else if (answer->verdict == STAGE_OTHER_GROUP)
 		report_other_group(program, answer);
+	else if (answer->verdict == STAGE_OTHER_NETWORK)
+		report("usage", nullptr,
+			"stage '%s' of stream '%s' is running, and writes into another network; give a second stage another --as",
+			group, source);
 	else if (answer->verdict == STAGE_NO_GROUP)
 		report("no-group", nullptr, "stream '%s' deletes finished records, so create the stage's group first with %s",
 			source, ADVICE("mosaik stream create-group %s %s --into %s", source, group, target));
@@ -195,6 +205,9 @@ void into_notices_print(void *self, const struct stage_notice *notice)
 	case STAGE_NOTICE_DAMAGED:
 		report("damaged", nullptr, "no replica of stream '%s' can read record %" PRIu64 "; see mosaik-recovery(7)",
 			program->stream[STAGE_SOURCE], notice->offset);
+		break;
+	case STAGE_NOTICE_UNCLEAR_MARK:
+		report_unclear_mark(program, notice);
 		break;
 	case STAGE_NOTICE_MARKS_FULL:
 		report("full", nullptr, "stream '%s' " STREAM_MARKS_ARE_FULL, target, STREAM_MARKS_MAX);

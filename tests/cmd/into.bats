@@ -185,18 +185,31 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	has_records '1 2 3'
 }
 
-@test "a renamed source stops a stage whose last mark is an operator's" {
+@test "a renamed source stops a stage if an operator has just set its old mark" {
 	streams
 	seq 3 | publish
-	mosaik stream reset-mark out s@in 3
-	run -1 stage --idle 100ms
 	mosaik backup save in.mosaik in
+	mosaik stream reset-mark out s@in 2
 	mosaik backup restore in.mosaik in --into in2 --create -q
 	run -65 --separate-stderr mosaik consume --as s --into out --idle 100ms in2
-	[[ $stderr == *"reset-mark out s@in2 OFFSET'"*"edit in2 --as s --into out'"* ]]
-	mosaik stream edit in2 --as s --into out
+	[[ $stderr == *"'s@in' at offset 2"*"reset-mark out s@in2 OFFSET'"* ]]
+	mosaik stream reset-mark out s@in2 2
 	mosaik consume --as s --into out --idle 100ms in2
-	has_records '1 2 3'
+	has_records 3
+}
+
+@test "a mark from reset-mark shows a later restore, once a stage has accepted it" {
+	streams
+	seq 2 | publish
+	mosaik backup save in.mosaik in
+	echo 3 | publish
+	mosaik stream reset-mark out s@in 3
+	run -1 stage --idle 100ms
+	mosaik stream destroy in --force
+	mosaik backup restore in.mosaik in --create -q
+	seq 4 6 | publish
+	run -65 --separate-stderr stage --idle 100ms
+	[[ $stderr == *"'mosaik stream reset-mark out s@in 2'"* ]]
 }
 
 @test "a stage that moves to an older copy of its target keeps its filter and the backlog of a work queue" {
@@ -232,9 +245,6 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	mosaik backup restore work.mosaik work --into work2 --create -q
 	mosaik stream destroy out --force
 	mosaik stream create out -q
-	run -65 --separate-stderr mosaik consume --as s --into out work2
-	[[ $stderr == *"'mosaik stream edit work2 --as s --into out'"* ]]
-	mosaik stream edit work2 --as s --into out
 	run -65 --separate-stderr mosaik consume --as s --into out work2
 	[[ $stderr == *"'mosaik stream rewind work2 s 2'"* ]]
 	mosaik stream rewind work2 s 2

@@ -55,6 +55,37 @@ stage() { mosaik-consume $(source_options) -W "$WAIT" "$@"; }
 	[[ $exit_status == @(0|143) ]]
 }
 
+@test "a second mirror with the same names is refused, if it writes into another network" {
+	mosaik-key network c.net
+	for site in a b c; do start_site $site; done
+	at b mosaik-key code >b.code
+	at c mosaik-key code >c.code
+	publish 3
+	# shellcheck disable=SC2046
+	background mosaik-consume $(source_options) --into-code-file b.code
+	eventually has_mirrored 3
+	run -64 stage --into-code-file c.code
+	[[ $output == *"writes into another network"* ]]
+}
+
+@test "a mirror whose source was restored from its target's backup names the offset that repeats nothing" {
+	start_site a
+	start_site b
+	at b mosaik-key code >b.code
+	publish 3
+	stage --into-code-file b.code -c 3
+	echo 4 | at b mosaik-produce --replicated orders
+	at b mosaik-backup save b.mosaik orders
+	at a mosaik-stream destroy orders --force
+	at a mosaik-backup restore b.mosaik orders --create
+	publish 5 6
+	run -65 stage --into-code-file b.code
+	[[ $output == *"give 4 instead"* ]]
+	at b mosaik-stream reset-mark orders mirror@orders 4
+	stage --into-code-file b.code -c 2
+	has_mirrored 6
+}
+
 @test "a mirror stops, continues and filters inside a compressed batch" {
 	start_site a
 	start_site b

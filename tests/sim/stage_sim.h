@@ -135,6 +135,7 @@ struct stage_world {
 	struct model_stage stage[STAGE_SIM_STAGES];
 	struct stage_copy copy[STAGE_SIM_COPIES];
 	struct list requests; /* that travel to a stream; see stage_sim_copy.c */
+	struct model_stream *has_copied_mark; /* in the last step; NULL: none */
 	uint64_t tickets;
 	const char *failure; /* the first violated check; NULL: none */
 	bool is_verbose;

@@ -83,9 +83,12 @@ static void update_model(struct model_stream *stream, const struct stream_comman
 	if (command->kind == STREAM_SET_MARK)
 		stream->view.stage[writer] = (struct model_mark){mark, stream->view.next, mark.offset};
 	if (command->kind == STREAM_COPY_MARK) {
+		struct stage_mark *last = &stream->view.stage[writer].mark;
+
+		last->run = last->run == 0 ? mark.run : last->run;
+		stage_sim_expect(world, stage_mark_equal(mark, *last), "a stage copies another mark than its last one");
 		world->count[STAGE_SEEN_COPIED_MARKS]++;
-		stage_sim_expect(world, stage_mark_equal(mark, stream->view.stage[writer].mark),
-			"a stage copies another mark than its last one");
+		world->has_copied_mark = stream;
 	}
 	if (command->kind != STREAM_APPEND_STAGED)
 		return;

@@ -282,6 +282,9 @@ static void step(struct stage_world *world, const struct swarm *swarm)
 	world->now += TICK;
 	if (world->now < world->faults_until && one_in(world, 25))
 		disturb_stream(world, swarm);
+	if (world->now < world->faults_until && world->has_copied_mark && one_in(world, 3))
+		roll_back(world, swarm, world->has_copied_mark); /* a repetition of that request may still be on its way */
+	world->has_copied_mark = nullptr;
 	if (world->now < world->faults_until && one_in(world, 100))
 		disturb_copy(world);
 	for (struct model_stream *stream = world->stream; stream < world->stream + STAGE_SIM_STREAMS; stream++) {

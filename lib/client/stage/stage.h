@@ -11,8 +11,8 @@
  * predecessor, whichever process sends it. Everything else can be dropped at any time: the stage then reads the mark, reports
  * it, and starts at the offset in the answer.
  *
- * A restore can rename the source, and with it the mark. So until the stage has a mark of the source's present run, it looks
- * for the latest mark of its group that has the source's first run, and copies that one to its own name.
+ * Before the stage starts, its mark must name a run of the source, so that a later restore is detected. It therefore copies the
+ * mark of an earlier name of the source (stage_marks.h), and *binds* an operator's mark to the run in which it was accepted.
  *
  * A rollback of all the source's hosts keeps its run. So each subscription starts with the last record that the stage knows,
  * and compares its checksum. The mark has that of the record before it. It covers the time at which the source stored the
@@ -48,6 +48,7 @@ struct stage_options {
 	uint64_t seed; /* differs for each process */
 	struct stream_claim claim; /* as in struct stage_report; the stage chooses the holder */
 	struct bytes target; /* the stream's name */
+	uint64_t network; /* of the target, as in struct stage_report */
 	struct bytes mark_name;
 	struct bytes origin; /* of the command's output; see wire/stamp.h */
 	size_t parallel; /* commands at a time; 0: the stage is a copy */

@@ -27,6 +27,7 @@ enum stage_notice_kind : uint8_t {
 	STAGE_NOTICE_REFUSED, /* answer: its verdict is final */
 	STAGE_NOTICE_WITHHELD, /* answer: `idle` has passed, but the group is paused, delayed or blocked */
 	STAGE_NOTICE_DAMAGED, /* offset */
+	STAGE_NOTICE_UNCLEAR_MARK, /* mark, offset: see STAGE_CHOICE_UNCLEAR */
 	STAGE_NOTICE_MARKS_FULL,
 	STAGE_NOTICE_STILL_FULL, /* `run_for` has passed, and the target has no space */
 	STAGE_NOTICE_UNREACHABLE, /* side */

@@ -41,6 +41,11 @@ static inline struct stage_batch *stage_batch_at(const struct stage *stage, stru
 	return node == &stage->batches ? nullptr : LIST_OF(node, struct stage_batch, place);
 }
 
+static inline bool stage_must_bind_mark(const struct stage *stage)
+{
+	return stage->reporter.is_accepted && stage->mark.offset > 0 && stage->mark.run == 0 && stage->phase == STAGE_WORKING;
+}
+
 static inline msec stage_if_future(const struct stage *stage, msec at)
 {
 	return at > stage->now ? at : MSEC_NEVER;

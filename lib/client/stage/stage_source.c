@@ -31,7 +31,8 @@ static msec reports_at(const struct stage *stage)
 /* Without appends, only a query shows that the target was restored, or its mark reset. */
 static bool knows_mark(const struct stage *stage)
 {
-	bool is_appending = stage->link[STAGE_TARGET].in_flight > 0 && stage->appender.mark_ticket == 0;
+	bool is_appending = stage->link[STAGE_TARGET].in_flight > 0 && stage->appender.mark_ticket == 0 &&
+		stage->appender.copy_ticket == 0;
 
 	return stage->appender.read_after == stage->reporter.answers ||
 		(stage->reporter.is_accepted && (is_appending || stage->phase == STAGE_LEAVING));
@@ -50,6 +51,7 @@ void stage_source_turn(struct stage *stage)
 	}
 	struct stage_report report = {.claim = stage->options.claim,
 		.target = stage->options.target,
+		.network = stage->options.network,
 		.revision = reporter->revision,
 		.run = reporter->run,
 		.mark = stage->mark,
@@ -121,7 +123,7 @@ static void proceed(struct stage *stage, const struct stage_answer *answer)
 
 static void refuse(struct stage *stage, const struct stage_answer *answer)
 {
-	bool is_usage = answer->verdict == STAGE_OTHER_GROUP;
+	bool is_usage = answer->verdict == STAGE_OTHER_GROUP || answer->verdict == STAGE_OTHER_NETWORK;
 
 	stage_fail(stage, is_usage ? STAGE_EXIT_USAGE : STAGE_EXIT_DATA,
 		(struct stage_notice){STAGE_NOTICE_REFUSED, .answer = answer});
@@ -198,6 +200,10 @@ static void on_answer(struct stage *stage, const struct stage_answer *answer)
 		if (reporter->activity == STAGE_LEAVES || answer->verdict == STAGE_STANDBY)
 			reporter->verdict = STAGE_STANDBY;
 		stage_source_report_within(stage, 0);
+		return;
+	}
+	if (stage_must_bind_mark(stage)) {
+		stage_source_report_within(stage, 0); /* which first reads the mark */
 		return;
 	}
 	if (answer->verdict != reporter->verdict)

@@ -1,5 +1,6 @@
 /* stage_target.c - reads the mark, and appends the batches in order. A query of the mark is never in flight with an append. */
 #include "client/stage/stage_internal.h"
+#include "client/stage/stage_marks.h"
 
 static constexpr uint64_t TRY_EVERY = 8; /* batches, after as many that did not compress */
 
@@ -171,55 +172,52 @@ static void adopt_mark(struct stage *stage, struct stage_mark mark)
 	stage_source_report_within(stage, 0);
 }
 
-static struct stream_mark find_mark(struct stream_marks marks, struct bytes name)
-{
-	struct stream_mark mark;
-
-	do
-		mark = stream_marks_take(&marks);
-	while (mark.number > 0 && !bytes_equal(mark.name, name));
-	return mark;
-}
-
-static bool is_later(struct stream_mark mark, struct stream_mark other)
-{
-	uint64_t count = stream_run_count(mark.run), other_count = stream_run_count(other.run);
-
-	return count > other_count || (count == other_count && mark.number > other.number);
-}
-
-static bool may_be_outdated(const struct stage *stage, struct stream_mark own)
-{
-	bool is_reset = own.number > 0 && own.run == 0;
-
-	return !is_reset && stream_run_count(own.run) < stream_run_count(stage->reporter.run);
-}
-
-/* `own`, or a later mark that the group has set under another name of the source. */
-static struct stream_mark latest_mark(const struct stage *stage, struct stream_marks marks, struct stream_mark own)
-{
-	struct stream_mark latest = own;
-
-	for (struct stream_mark mark = stream_marks_take(&marks); mark.number > 0; mark = stream_marks_take(&marks))
-		if (mark.first_run == stage->reporter.first_run &&
-			stream_mark_is_of_group(mark.name, stage->options.claim.label) && is_later(mark, latest))
-			latest = mark;
-	return latest;
-}
-
 /* The stage reads the marks again afterwards. */
-static void copy_mark(struct stage *stage, struct stream_mark from, struct stream_mark own)
+static void replace_mark(struct stage *stage, struct stream_mark own, struct stream_mark value)
 {
 	struct stream_command copy = {STREAM_COPY_MARK, .expected = own.number, .expected_history = stream_mark_history(own),
-		.mark = from};
+		.mark = value};
 
-	if (stage->appender.copied != from.number)
-		stage_notify(stage, (struct stage_notice){STAGE_NOTICE_COPIES_MARK, .offset = from.number, .mark = from.name});
-	stage->appender.copied = from.number;
 	copy.mark.name = stage->options.mark_name;
 	buffer_clear(&stage->scratch);
 	stream_command_encode(&copy, &stage->scratch);
 	stage->appender.copy_ticket = propose(stage, &stage->scratch);
+}
+
+/* Returns true if the stage can use its own mark as it is. */
+static bool settle_mark(struct stage *stage, struct stream_marks marks, struct stream_mark own)
+{
+	const struct stage_reporter *reporter = &stage->reporter;
+	const struct stage_identity identity = {stage->options.claim.label, reporter->run, reporter->first_run};
+	struct stage_appender *appender = &stage->appender;
+	bool has_all = appender->needs_all_marks;
+	struct stream_mark other;
+
+	appender->needs_all_marks = stage_marks_may_be_outdated(&identity, own);
+	if (stage_must_bind_mark(stage) && stream_mark_has_value_of(own, (struct stream_mark){.number = stage->mark.offset})) {
+		replace_mark(stage, own,
+			(struct stream_mark){.number = own.number, .run = identity.run, .first_run = identity.first_run});
+		return false;
+	}
+	if (!appender->needs_all_marks || !has_all)
+		return !appender->needs_all_marks;
+	switch (stage_marks_choose(&identity, marks, own, &other)) {
+	case STAGE_CHOICE_OWN:
+		return true;
+	case STAGE_CHOICE_OTHER:
+		if (appender->copied != other.number)
+			stage_notify(stage,
+				(struct stage_notice){STAGE_NOTICE_COPIES_MARK, .offset = other.number, .mark = other.name});
+		appender->copied = other.number;
+		replace_mark(stage, own, other);
+		break;
+	case STAGE_CHOICE_UNCLEAR:
+		stage_fail(stage, STAGE_EXIT_DATA,
+			(struct stage_notice){STAGE_NOTICE_UNCLEAR_MARK, .offset = other.number, .mark = other.name});
+		stage->exit_by = stage->now;
+		break;
+	}
+	return false;
 }
 
 static bool on_marks(struct stage *stage, const struct client_fact *fact)
@@ -233,19 +231,11 @@ static bool on_marks(struct stage *stage, const struct client_fact *fact)
 		stage_fail_request(stage, STAGE_TARGET, ERROR_MALFORMED);
 		return false;
 	}
-	struct stream_mark stored = find_mark(marks, stage->options.mark_name);
+	struct stream_mark stored = stage_marks_find(marks, stage->options.mark_name);
 	struct stage_mark mark = {stored.run, stored.number};
-	bool has_all = stage->appender.needs_all_marks;
 
-	stage->appender.needs_all_marks = may_be_outdated(stage, stored);
-	if (stage->appender.needs_all_marks && !has_all)
+	if (!settle_mark(stage, marks, stored))
 		return true;
-	struct stream_mark latest = stage->appender.needs_all_marks ? latest_mark(stage, marks, stored) : stored;
-
-	if (!stream_mark_has_value_of(latest, stored)) {
-		copy_mark(stage, latest, stored);
-		return true;
-	}
 	stage->appender.copied = 0;
 	if (is_own_mark(stage, mark, stored.checksum))
 		confirm(stage, mark);

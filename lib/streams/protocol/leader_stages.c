@@ -11,8 +11,7 @@
  *          confirmed one was stored, and a failure counts once.
  *      G4  A mark is accepted only if the source still has the history in which it was made.
  *      G5  An answer waits for the commit of every change before it.
- *      G6  A missing mark is not accepted if the confirmed one may predate a restore. That may have renamed the source, and
- *          the stage cannot recognize an old name's mark that an operator has set. An operator who sets the target accepts it.
+ *      G6  A standby must write into the holder's network. A second mirror with the same names would otherwise wait forever.
  *      G7  A mark of the present run proves a rollback of all hosts if it is beyond the end, or comes with a revision that the
  *          group has not reached. New records would hide that, so the group then accepts only a mark that an operator has set.
  *      G8  A mark that was not checked in this leader's tenure does not advance the position while the record before it is
@@ -40,6 +39,7 @@ struct stage_call {
 struct crew_stage {
 	struct checkpoint_stage stored; /* its target is the one below */
 	uint64_t tenure; /* see struct stage_answer */
+	uint64_t network; /* of the holder's last report; 0: this leader has had none */
 	msec lease_until;
 	msec stalled_since; /* the holder has had records, and has not moved the mark */
 	bool is_running; /* the holder may have a batch in flight */
@@ -157,15 +157,6 @@ static uint64_t fork_offset(const struct crew *crew, struct stage_mark mark)
 	return u64_min(position_of(crew), mark.offset);
 }
 
-/* G6 */
-static bool may_be_renamed(const struct crew *crew, struct stage_mark mark)
-{
-	struct stage_mark confirmed = crew->stage->stored.confirmed;
-
-	return mark.offset == 0 && confirmed.offset > 0 && crew->producer->past->runs > 1 && confirmed.run != RUN_ROLLED_BACK &&
-		confirmed.run != crew->producer->run;
-}
-
 /* A target that has a mark was filled by an earlier group of this name, which the start options were meant for. */
 static enum stage_verdict create_group(struct producer *producer, msec now, const struct stage_report *report,
 	const struct criteria *criteria)
@@ -206,6 +197,12 @@ static enum stage_verdict create_group(struct producer *producer, msec now, cons
 	return STAGE_PROCEED;
 }
 
+/* G6 */
+static bool is_of_other_network(const struct crew_stage *stage, const struct stage_report *report)
+{
+	return stage->stored.holder != 0 && stage->network != 0 && stage->network != report->network;
+}
+
 /* Creates the group, or compares it with the report. Returns STAGE_PROCEED if the group takes the report. */
 static enum stage_verdict admit(struct producer *producer, msec now, const struct stage_report *report)
 {
@@ -226,6 +223,8 @@ static enum stage_verdict admit(struct producer *producer, msec now, const struc
 	else if (crew->stage == NULL || !bytes_equal(crew->stage->stored.target, report->target) ||
 		!(may_omit_filter || criteria_equal(criteria, crew->account->criteria)))
 		verdict = STAGE_OTHER_GROUP;
+	else if (is_of_other_network(crew->stage, report))
+		verdict = STAGE_OTHER_NETWORK;
 	criteria_free(criteria);
 	return verdict;
 }
@@ -277,14 +276,11 @@ void crew_stage_set_target(struct crew *crew, msec now, struct bytes target)
 	bool is_rolled_back = stored->confirmed.run == RUN_ROLLED_BACK;
 
 	ASSERT(stage_target_is_valid(target));
-	if (!bytes_equal(target, stored->target)) {
-		memcpy(crew->stage->target, target.data, target.size);
-		stored->target.size = target.size;
-		confirm_mark(crew, now, (struct stage_mark){.run = is_rolled_back ? RUN_ROLLED_BACK : 0}); /* G7 */
-	} else if (may_be_renamed(crew, (struct stage_mark){})) {
-		stored->confirmed.run = crew->producer->run; /* G6 */
-		stored->revision++;
-	}
+	if (bytes_equal(target, stored->target))
+		return;
+	memcpy(crew->stage->target, target.data, target.size);
+	stored->target.size = target.size;
+	confirm_mark(crew, now, (struct stage_mark){.run = is_rolled_back ? RUN_ROLLED_BACK : 0}); /* G7 */
 }
 
 /* G10, for a group that an operator has created. */
@@ -342,7 +338,7 @@ static bool accepts_mark(const struct crew *crew, struct stage_mark mark)
 {
 	if (crew->stage->stored.confirmed.run == RUN_ROLLED_BACK && mark.run != 0) /* G7 */
 		return false;
-	return has_history_of(crew->producer, mark) && !may_be_renamed(crew, mark);
+	return has_history_of(crew->producer, mark);
 }
 
 /* G8 */
@@ -395,6 +391,7 @@ static enum stage_verdict judge(struct crew *crew, msec now, const struct stage_
 		return STAGE_STANDBY;
 	}
 	set_holder(crew, now, report->claim.holder);
+	stage->network = report->network;
 	stage->is_running = verdict == STAGE_PROCEED || report->activity == STAGE_IS_BUSY;
 	if (verdict != STAGE_PROCEED || crew_is_done(crew))
 		stage->stalled_since = now;
@@ -411,6 +408,7 @@ static struct stage_answer describe(const struct crew *crew, msec now, enum stag
 		.revision = crew->stage->stored.revision,
 		.run = producer->run,
 		.first_run = producer->past->run[0].number,
+		.run_start = producer->past->run[producer->past->runs - 1].first,
 		.offset = position_of(crew),
 		.attempts = record != NULL ? record->attempts : 0,
 		.wait = account_next_due(crew->account, &due) != NULL ? msec_max(due - now, 0) : 0,

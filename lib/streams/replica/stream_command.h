@@ -83,7 +83,10 @@ enum stream_command_kind {
 	 * Rejected if the stored checkpoint is malformed, or the result could be too large. Needs SKILL_V0_9.
 	 */
 	STREAM_PATCH_GROUP,
-	/* expected, expected_history: as in APPEND_STAGED. Sets `mark`, if a stored mark has its value. Needs SKILL_V0_9. */
+	/*
+	 * expected, expected_history: as in APPEND_STAGED. Sets `mark`, which needs a run, if a stored mark has its value, or if
+	 * the expected one has its number and no run. Needs SKILL_V0_9.
+	 */
 	STREAM_COPY_MARK
 };
 

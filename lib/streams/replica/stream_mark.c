@@ -38,10 +38,11 @@ struct bytes stream_mark_name_of_stage(struct bytes source, struct bytes group, 
 	return bytes_of(room, size);
 }
 
-bool stream_mark_is_of_group(struct bytes name, struct bytes group)
+struct bytes stream_mark_source_of(struct bytes name, struct bytes group)
 {
-	return name.size > group.size && bytes_equal(bytes_of(name.data, group.size), group) &&
-		memrchr(name.data, '@', name.size) == name.data + group.size;
+	if (name.size <= group.size || name.data[group.size] != '@' || !bytes_equal(bytes_of(name.data, group.size), group))
+		return bytes_of(NULL, 0);
+	return bytes_of(name.data + group.size + 1, name.size - group.size - 1);
 }
 
 struct id stream_mark_key(struct bytes name)

@@ -44,7 +44,7 @@ struct stream_marks {
 bool stream_mark_is_name(struct bytes name); /* for clients; a replica checks only the size */
 /* GROUP@SOURCE, in `room`. If that is too long, its end is replaced by a hash. */
 struct bytes stream_mark_name_of_stage(struct bytes source, struct bytes group, char room[STREAM_MARK_NAME_MAX]);
-bool stream_mark_is_of_group(struct bytes name, struct bytes group); /* it is GROUP@SOURCE, and SOURCE has no @ */
+struct bytes stream_mark_source_of(struct bytes name, struct bytes group); /* what follows GROUP@; empty: it starts otherwise */
 struct id stream_mark_key(struct bytes name);
 
 /* As CBOR [name, number, run, checksum, first run], without final zeros after the number. A run needs SKILL_V0_9. */

@@ -202,9 +202,11 @@ static bool has_expected_mark(const struct stream_state *state, const struct str
 
 static enum stream_result_kind copy_mark(struct stream_state *state, const struct stream_command *command)
 {
+	bool only_adds_run = command->expected == command->mark.number && command->expected_history == 0;
+
 	if (command->mark.run == 0)
 		return STREAM_INVALID;
-	if (!has_expected_mark(state, command) || !stream_state_has_mark_value(state, command->mark))
+	if (!has_expected_mark(state, command) || !(only_adds_run || stream_state_has_mark_value(state, command->mark)))
 		return STREAM_OUT_OF_ORDER;
 	return set_mark(state, command->mark);
 }

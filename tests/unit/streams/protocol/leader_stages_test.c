@@ -85,6 +85,7 @@ static struct stage_report report_of(const struct bench *bench, uint64_t holder,
 	return (struct stage_report){.claim = {group, holder, .label = bytes_of_text("g")},
 		.target = bytes_of_text("out"),
 		.revision = bench->answer.revision,
+		.network = 1,
 		.run = RUN,
 		.checked_in = bench->answer.tenure,
 		.activity = activity,
@@ -269,6 +270,17 @@ static void a_mark_that_was_checked_under_another_leader_moves_nothing(void **st
 	assert_int_equal(bench->answer.offset, 5);
 }
 
+static void a_copy_for_another_network_is_no_standby(void **state)
+{
+	struct bench *bench = *state;
+	struct stage_report report = report_of(bench, 2, STAGE_IS_IDLE);
+
+	report.network = 2;
+	assert_int_equal(send_report(bench, report), STAGE_OTHER_NETWORK);
+	wait_for(bench, STAGE_LEASE);
+	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+}
+
 static void a_report_needs_the_present_run(void **state)
 {
 	struct bench *bench = *state;
@@ -325,6 +337,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(after_a_rollback_only_a_reset_mark_is_accepted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_running_stage_detects_a_rollback_that_new_records_hide, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_mark_that_was_checked_under_another_leader_moves_nothing, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_copy_for_another_network_is_no_standby, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_report_needs_the_present_run, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(setting_the_same_target_keeps_a_rewind_and_no_target_hides_a_rollback, set_up,
 			tear_down),

@@ -259,9 +259,8 @@ static void a_copy_of_a_mark_needs_the_original_and_the_expected_mark(void **unu
 	copy.expected_history = stream_mark_history(first);
 	assert_int_equal(apply(&state, copy).kind, STREAM_APPLIED);
 	assert_int_equal(stream_state_mark_count(&state), 2);
-	assert_true(stream_mark_is_of_group(first.name, bytes_of_text("g")));
-	assert_false(stream_mark_is_of_group(bytes_of_text("g2@b"), bytes_of_text("g")));
-	assert_false(stream_mark_is_of_group(bytes_of_text("g@2@b"), bytes_of_text("g")));
+	assert_true(bytes_equal(stream_mark_source_of(first.name, bytes_of_text("g")), bytes_of_text("b")));
+	assert_int_equal(stream_mark_source_of(bytes_of_text("g2@b"), bytes_of_text("g")).size, 0);
 	state.ops->free(state.self);
 }
 

@@ -85,29 +85,36 @@ static void report_unclear_mark(const struct into_program *program, const struct
 		ADVICE("mosaik stream reset-mark %s %s 0", target, other));
 }
 
-static void report_fork(const struct into_program *program, const struct stage_answer *answer)
+static void report_fork(const struct into_program *program, uint64_t offset)
 {
 	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
 	const char *const hints[] = {"if a stage writes the source, first see 'Restore a pipeline' in mosaik-delivery(7)",
 		"if another network has a stage with the same names, delete this group and use another --as instead", nullptr};
-	char number[24] = "OFFSET", rest[TEXT_SIZE] = "";
-	uint64_t offset = answer->offset;
+	char number[24] = "OFFSET", rest[TEXT_SIZE] = ". That repeats any output that the target has for later records";
 
 	if (offset == STAGE_OFFSET_UNKNOWN)
 		snprintf(rest, sizeof rest, ", with the offset from %s",
 			ADVICE("mosaik stream groups %s %s", source, program->settings->as));
 	else
 		snprintf(number, sizeof number, "%" PRIu64, offset);
-	if (offset < answer->run_start)
-		snprintf(rest, sizeof rest,
-			". That repeats the output of any restored record from there on that the target has. If it has all of them, "
-			"as when the backup was the target's own, give %" PRIu64 " instead",
-			answer->run_start);
 	report("rolled-back", hints,
 		"stream '%s' was restored, recovered or replaced, and lacks records before offset %" PRIu64
 		" whose output is in '%s'; to skip none of its new records, run %s in the target's network%s",
 		source, program->stage.mark.offset, target,
 		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, number), rest);
+}
+
+static void report_shared(const struct into_program *program, const struct stage_answer *answer)
+{
+	const char *target = program->stream[STAGE_TARGET];
+	char end[24];
+
+	snprintf(end, sizeof end, "%" PRIu64, answer->offset);
+	report("rolled-back", nullptr,
+		"stream '%s' and the target '%s' share the records before offset %s, because of a restore; to copy only the later "
+		"ones, run %s in the target's network. To append them again, add --from %" PRIu64,
+		program->stream[STAGE_SOURCE], target, end,
+		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, end), answer->first);
 }
 
 static void report_refusal(const struct into_program *program, const struct stage_answer *answer)
@@ -123,13 +130,15 @@ static void report_refusal(const struct into_program *program, const struct stag
 			" to %s, and '%s' lacks their output; to continue without them, run %s",
 			source, answer->offset, first, target, ADVICE("mosaik stream rewind %s %s %s", source, group, first));
 	else if (answer->verdict == STAGE_FORKED)
-		report_fork(program, answer);
+		report_fork(program, answer->offset);
 	else if (answer->verdict == STAGE_OTHER_GROUP)
 		report_other_group(program, answer);
 	else if (answer->verdict == STAGE_OTHER_NETWORK)
 		report("usage", nullptr,
 			"stage '%s' of stream '%s' is running, and writes into another network; give a second stage another --as",
 			group, source);
+	else if (answer->verdict == STAGE_SHARED)
+		report_shared(program, answer);
 	else if (answer->verdict == STAGE_NO_GROUP)
 		report("no-group", nullptr, "stream '%s' deletes finished records, so create the stage's group first with %s",
 			source, ADVICE("mosaik stream create-group %s %s --into %s", source, group, target));

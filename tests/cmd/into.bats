@@ -212,6 +212,26 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	[[ $stderr == *"'mosaik stream reset-mark out s@in 2'"* ]]
 }
 
+@test "a copy does not repeat the records that its streams share through a backup, unless it names its start" {
+	streams
+	seq 3 | publish
+	mosaik backup save in.mosaik in
+	mosaik backup restore in.mosaik in --into seeded --create -q
+	seq 4 5 | publish
+	run -65 --separate-stderr mosaik consume --as s --into seeded --idle 100ms in
+	[[ $stderr == *"'mosaik stream reset-mark seeded s@in 3'"*"--from 0"* ]]
+	mosaik stream reset-mark seeded s@in 3
+	mosaik consume --as s --into seeded --idle 100ms in
+	[ "$(mosaik consume --to end seeded | xargs)" = '1 2 3 4 5' ]
+
+	mosaik stream destroy seeded --force
+	mosaik backup restore in.mosaik in --into seeded --create -q
+	run -65 mosaik consume --as s --into seeded --idle 100ms in
+	run -65 mosaik consume --as back --into in --idle 100ms seeded
+	mosaik consume --as back --into in --from 0 --idle 100ms seeded
+	[ "$(mosaik consume --to end in | xargs)" = '1 2 3 4 5 1 2 3' ]
+}
+
 @test "a stage that moves to an older copy of its target keeps its filter and the backlog of a work queue" {
 	streams
 	mosaik stream create work --keep unfinished -q

@@ -80,7 +80,7 @@ stage() { mosaik-consume $(source_options) -W "$WAIT" "$@"; }
 	at a mosaik-backup restore b.mosaik orders --create
 	publish 5 6
 	run -65 stage --into-code-file b.code
-	[[ $output == *"give 4 instead"* ]]
+	[[ $output == *"'mosaik stream reset-mark orders mirror@orders 4'"* ]]
 	at b mosaik-stream reset-mark orders mirror@orders 4
 	stage --into-code-file b.code -c 2
 	has_mirrored 6

@@ -17,7 +17,11 @@ void stage_init(struct stage *stage, msec now, const struct stage_options *optio
 		.starved_since = MSEC_NEVER,
 		.link = {{.waits_since = MSEC_NEVER}, {.waits_since = MSEC_NEVER}},
 		.reporter = {.due_at = now, .idle_end = UINT64_MAX},
-		.appender = {.unsent = &stage->batches, .needs_mark = true, .read_after = UINT64_MAX}};
+		.appender = {.unsent = &stage->batches,
+			.needs_mark = true,
+			.needs_runs = true,
+			.needs_all_marks = true,
+			.read_after = UINT64_MAX}};
 	list_init(&stage->batches);
 	stage_input_init(&stage->input, 0);
 	rng_init(&stage->rng, options->seed);
@@ -36,6 +40,7 @@ void stage_fini(struct stage *stage)
 	memory_free(stage->slot);
 	buffer_fini(&stage->failure.text);
 	buffer_fini(&stage->appender.compressed);
+	buffer_fini(&stage->appender.runs);
 	buffer_fini(&stage->scratch);
 }
 

@@ -118,14 +118,16 @@ struct stage_reporter {
 struct stage_appender {
 	struct list *unsent; /* the next batch to send; &batches: none */
 	bool needs_mark; /* no batch is sent until it has been read */
+	bool needs_runs; /* they are read with the next mark */
 	bool needs_all_marks; /* the own one may not be the latest */
 	bool is_refused; /* the last append was not stored, so only the first batch is sent */
-	uint64_t mark_ticket, copy_ticket, declare_ticket; /* 0: none is in flight */
+	uint64_t mark_ticket, runs_ticket, copy_ticket, declare_ticket; /* 0: none is in flight */
 	uint64_t asked_after, read_after; /* `answers` when that query, and the last successful one, were sent */
 	uint64_t copied; /* the number of the mark that is being copied; 0: none is */
 	uint64_t declared_end; /* the last end of a raw input that the target has learnt */
 	uint64_t incompressible; /* batches since the last one that was compressed */
 	struct buffer compressed;
+	struct buffer runs; /* of the target, as in struct stage_report */
 };
 
 /* The driver may read every field. It must not be moved. */

@@ -34,6 +34,8 @@ static bool knows_mark(const struct stage *stage)
 	bool is_appending = stage->link[STAGE_TARGET].in_flight > 0 && stage->appender.mark_ticket == 0 &&
 		stage->appender.copy_ticket == 0;
 
+	if (stage->appender.runs_ticket != 0)
+		return false;
 	return stage->appender.read_after == stage->reporter.answers ||
 		(stage->reporter.is_accepted && (is_appending || stage->phase == STAGE_LEAVING));
 }
@@ -52,6 +54,7 @@ void stage_source_turn(struct stage *stage)
 	struct stage_report report = {.claim = stage->options.claim,
 		.target = stage->options.target,
 		.network = stage->options.network,
+		.target_runs = buffer_bytes(&stage->appender.runs),
 		.revision = reporter->revision,
 		.run = reporter->run,
 		.mark = stage->mark,

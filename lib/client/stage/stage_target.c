@@ -67,15 +67,28 @@ static uint64_t propose(struct stage *stage, const struct buffer *command)
 		&(struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true, .bytes = buffer_bytes(command)});
 }
 
+static uint64_t ask(struct stage *stage, struct stream_query query)
+{
+	buffer_clear(&stage->scratch);
+	stream_query_encode(&query, &stage->scratch);
+	return stage_link_send(stage, STAGE_TARGET,
+		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&stage->scratch)});
+}
+
 static void ask_for_marks(struct stage *stage)
 {
-	struct id key = stage->appender.needs_all_marks ? (struct id){} : stream_mark_key(stage->options.mark_name);
+	struct stage_appender *appender = &stage->appender;
+	struct stream_query query = {.kind = STREAM_QUERY_MARKS};
 
-	buffer_clear(&stage->scratch);
-	stream_query_encode(&(struct stream_query){STREAM_QUERY_MARKS, .id = key}, &stage->scratch);
-	stage->appender.asked_after = stage->reporter.answers;
-	stage->appender.mark_ticket = stage_link_send(stage, STAGE_TARGET,
-		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&stage->scratch)});
+	if (appender->needs_runs && stage->options.parallel == 0) {
+		appender->runs_ticket = ask(stage, (struct stream_query){.kind = STREAM_QUERY_INFO});
+		if (appender->runs_ticket == 0)
+			return;
+	}
+	if (!appender->needs_all_marks)
+		query.id = stream_mark_key(stage->options.mark_name);
+	appender->asked_after = stage->reporter.answers;
+	appender->mark_ticket = ask(stage, query);
 }
 
 /* Only a copy that certainly has the whole raw input may declare it complete. */
@@ -251,6 +264,23 @@ static bool on_marks(struct stage *stage, const struct client_fact *fact)
 	return true;
 }
 
+static bool on_runs(struct stage *stage, const struct client_fact *fact)
+{
+	struct stream_info info;
+
+	stage->appender.runs_ticket = 0;
+	if (fact->reason != OK)
+		return false;
+	if (stream_info_decode(fact->bytes, &info) != OK) {
+		stage_fail_request(stage, STAGE_TARGET, ERROR_MALFORMED);
+		return false;
+	}
+	buffer_clear(&stage->appender.runs);
+	stream_runs_put(&stage->appender.runs, info.run, info.runs);
+	stage->appender.needs_runs = false;
+	return true;
+}
+
 static void keep_plain(struct stage_batch *batch)
 {
 	batch->stays_plain = true;
@@ -302,6 +332,8 @@ bool stage_target_on_result(struct stage *stage, const struct client_fact *fact)
 
 	if (fact->ticket == appender->mark_ticket)
 		return on_marks(stage, fact);
+	if (fact->ticket == appender->runs_ticket)
+		return on_runs(stage, fact);
 	if (fact->ticket == appender->copy_ticket) {
 		appender->copy_ticket = 0;
 		return is_applied(stage, fact);
@@ -328,5 +360,6 @@ void stage_target_reset(struct stage *stage)
 		batch->ticket = 0;
 	stage->appender.unsent = stage->batches.next;
 	stage->appender.mark_ticket = stage->appender.copy_ticket = stage->appender.declare_ticket = 0;
-	stage->appender.needs_mark = true;
+	stage->appender.runs_ticket = 0;
+	stage->appender.needs_mark = stage->appender.needs_runs = true;
 }

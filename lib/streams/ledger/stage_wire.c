@@ -6,8 +6,8 @@
 #include "streams/ledger/checkpoint.h"
 
 #define REPORT_KIND 48 /* it differs from the kinds of group_operation.h and stream_lease.h */
-#define REPORT_FIELDS 22
-#define ANSWER_FIELDS 13
+#define REPORT_FIELDS 23
+#define ANSWER_FIELDS 12
 #define START_MAX (UINT64_C(1) << 60) /* an offset, or msec */
 
 bool stage_report_is(struct bytes body)
@@ -46,6 +46,7 @@ void stage_report_encode(const struct stage_report *report, struct buffer *out)
 	cbor_put_uint(out, report->checked_in);
 	cbor_put_uint(out, report->run);
 	cbor_put_uint(out, report->network);
+	cbor_put_bytes(out, report->target_runs);
 }
 
 enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
@@ -75,6 +76,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 	read.checked_in = cbor_uint(&in);
 	read.run = cbor_uint(&in);
 	read.network = cbor_uint(&in);
+	read.target_runs = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || kind != REPORT_KIND || claim->holder == 0 || !card_is_name(claim->label) ||
 		!checkpoint_is_filter(claim->criteria) || !stage_target_is_valid(read.target))
 		return ERROR_MALFORMED;
@@ -85,7 +87,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 void stage_answer_encode(const struct stage_answer *answer, struct buffer *out)
 {
 	const uint64_t number[] = {answer->verdict, answer->revision, answer->run, answer->offset, answer->attempts,
-		(uint64_t)answer->wait, answer->first, answer->next, answer->tenure, answer->first_run, answer->run_start};
+		(uint64_t)answer->wait, answer->first, answer->next, answer->tenure, answer->first_run};
 
 	cbor_put_array(out, ANSWER_FIELDS);
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
@@ -110,7 +112,6 @@ enum error stage_answer_decode(struct bytes encoded, struct stage_answer *out)
 	read.next = cbor_uint_up_to(&in, INT64_MAX);
 	read.tenure = cbor_uint(&in);
 	read.first_run = cbor_uint(&in);
-	read.run_start = cbor_uint_up_to(&in, INT64_MAX);
 	read.criteria = cbor_bytes(&in);
 	read.target = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || !checkpoint_is_filter(read.criteria) ||

@@ -4,9 +4,9 @@
  * A report is the body of a replica/stream_request.h, and needs SKILL_V0_9. It may arrive late, or more than once.
  *
  *      report   [48, group, holder, label, start, start value, criteria, mode, backoff, target, revision, run, offset,
- *                activity, failed offset, status + 1, is_rejected, delay or null, error, checked in, source run, network]
- *      answer   [verdict, revision, run, offset, attempts, wait, first, next, tenure, first run, run start,
- *                criteria, target]
+ *                activity, failed offset, status + 1, is_rejected, delay or null, error, checked in, source run, network,
+ *                target's runs]
+ *      answer   [verdict, revision, run, offset, attempts, wait, first, next, tenure, first run, criteria, target]
  *
  * Only the mark in the target (STREAM_APPEND_STAGED) prevents duplicates. The lease merely saves the work of a second copy.
  */
@@ -43,6 +43,7 @@ struct stage_report { /* its bytes are borrowed */
 	struct stream_claim claim;
 	struct bytes target; /* printable; it must equal the group's */
 	uint64_t network; /* of the target: a part of its public id */
+	struct bytes target_runs; /* from stream_runs_put; empty: the stage has a command */
 	uint64_t revision; /* of the last answer; 0: none */
 	uint64_t run; /* of the last answer. The stage needs it to choose its mark, so another run gets STAGE_REPEAT */
 	/* Read from the target after that answer. If that answer accepted a mark, also that mark or a later own append. */
@@ -64,9 +65,10 @@ enum stage_verdict {
 	STAGE_READ_MARK, /* read the mark again, and report it with this revision */
 	STAGE_STANDBY, /* another copy has the lease, or this one has left. Read the mark again before the next report */
 	STAGE_FORKED, /* the source lacks the mark's run, or that run ended before it. The remedy is `reset-mark` to `offset` */
-	/* The rest has only `run`, `first_run`, `first`, `next`, and `target` if there is one. */
+	/* The rest has only `run`, `first_run`, `first`, `next`, `target` if there is one, and what its comment names. */
 	STAGE_OTHER_GROUP, /* the group is no stage's, or has another target or filter */
 	STAGE_OTHER_NETWORK, /* the copy that has the lease writes into another one */
+	STAGE_SHARED, /* the target has no mark, but has the source's records before `offset`, from a backup */
 	STAGE_NO_GROUP, /* the stream lets no consumer create one */
 	STAGE_NO_ROOM, /* for another group */
 	STAGE_BAD_START, /* a new group would start at a deleted record, or after the end */
@@ -80,7 +82,6 @@ struct stage_answer { /* its bytes are borrowed */
 	uint64_t revision;
 	uint64_t run; /* the source's present one, for new marks. Records that were read in another run must not be used */
 	uint64_t first_run; /* of the source, as in struct stream_mark */
-	uint64_t run_start; /* the first offset of `run` */
 	uint64_t offset; /* of the next record. It exceeds the mark after `dismiss`, `rewind` or `--from` */
 	uint64_t attempts; /* that this record has failed; if there are any, it runs alone */
 	msec wait;

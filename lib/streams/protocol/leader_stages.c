@@ -20,12 +20,16 @@
  *          the mark's run, or else the position, which was restored or rolled back with the records.
  *      G10 A start at or beyond the target's mark is void, because that output is an earlier group's. It must not apply when
  *          an operator resets the mark to 0, which deletes it.
+ *      G11 If one stream was restored from the other's backup, a copy must not repeat the records that they share. It stops,
+ *          unless it names its start, because the target may have deleted them. Their end also replaces the offset of G9.
  */
 #include "streams/protocol/leader.h"
 
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "core/wire/cbor.h"
 #include "streams/protocol/streams_internal.h"
+#include "streams/replica/stream_query.h"
 
 #define CALLS_MAX 256 /* of one group, that wait for a commit */
 #define RUN_ROLLED_BACK UINT64_MAX /* in the confirmed mark, for G7; no replicated stream has this run */
@@ -147,14 +151,49 @@ static bool has_history_of(const struct producer *producer, struct stage_mark ma
 	return successor != NULL && mark.offset <= successor->first;
 }
 
-/* G9 */
-static uint64_t fork_offset(const struct crew *crew, struct stage_mark mark)
+/* G11: the offset before which the source and the target have the same records; 0: they have no common run. */
+static uint64_t shared_end(const struct producer *producer, const struct stage_report *report)
 {
+	const struct known_past *past = producer->past;
+	struct stream_run run[STREAM_RUNS_MAX];
+	struct cbor in;
+	size_t common = 0;
+
+	cbor_init(&in, report->target_runs);
+	size_t runs = stream_runs_get(&in, run);
+
+	if (cbor_end(&in) != OK)
+		return 0;
+	while (common < runs && common < past->runs && run[common].number == past->run[common].number)
+		common++;
+	if (common == 0)
+		return 0;
+	return u64_min(common < past->runs ? past->run[common].first : producer->next,
+		common < runs ? run[common].first : UINT64_MAX);
+}
+
+/* G11. The group may not exist yet. */
+static bool would_repeat_shared(const struct producer *producer, const struct crew *crew, const struct stage_report *report)
+{
+	enum claim_start start = report->claim.start;
+	uint64_t offset = 0;
+
+	if (report->mark.offset > 0 || start == CLAIM_FROM_OFFSET || (crew == NULL && start != CLAIM_FROM_OLDEST))
+		return false;
+	if (crew != NULL)
+		offset = crew->stage->stored.confirmed.offset > 0 ? crew->stage->stored.origin : position_of(crew);
+	return u64_max(offset, producer_first(producer)) < shared_end(producer, report);
+}
+
+/* G9 */
+static uint64_t fork_offset(const struct crew *crew, const struct stage_report *report)
+{
+	struct stage_mark mark = report->mark;
 	const struct stream_run *successor = run_after(crew->producer, mark.run);
 
 	if (successor != NULL && successor->first < mark.offset)
 		return successor->first;
-	return u64_min(position_of(crew), mark.offset);
+	return u64_max(u64_min(position_of(crew), mark.offset), shared_end(crew->producer, report));
 }
 
 /* A target that has a mark was filled by an earlier group of this name, which the start options were meant for. */
@@ -187,8 +226,10 @@ static enum stage_verdict create_group(struct producer *producer, msec now, cons
 	account_set_label(crew->account, claim->label);
 	crew->account->mode.retry = claim->mode.retry;
 	bool is_unchecked = is_forked || (report->mark.run != 0 && report->mark.offset > first); /* G8 */
-	struct stage_mark confirmed = is_unchecked ? (struct stage_mark){} : report->mark;
+	struct stage_mark confirmed = {};
 
+	if (!is_unchecked)
+		confirmed = report->mark;
 	crew_stage_restore(crew, now,
 		&(struct checkpoint_stage){report->target, confirmed, .origin = start, .revision = report->revision + 1});
 	(void)crew_stage_move(crew, is_unchecked ? first : u64_max(start, report->mark.offset));
@@ -219,12 +260,15 @@ static enum stage_verdict admit(struct producer *producer, msec now, const struc
 	bool may_omit_filter = criteria == NULL && producer->options.requires_groups;
 
 	if (crew == NULL)
-		verdict = create_group(producer, now, report, criteria);
+		verdict = would_repeat_shared(producer, NULL, report) ? STAGE_SHARED
+								      : create_group(producer, now, report, criteria);
 	else if (crew->stage == NULL || !bytes_equal(crew->stage->stored.target, report->target) ||
 		!(may_omit_filter || criteria_equal(criteria, crew->account->criteria)))
 		verdict = STAGE_OTHER_GROUP;
 	else if (is_of_other_network(crew->stage, report))
 		verdict = STAGE_OTHER_NETWORK;
+	else if (would_repeat_shared(producer, crew, report))
+		verdict = STAGE_SHARED;
 	criteria_free(criteria);
 	return verdict;
 }
@@ -408,7 +452,6 @@ static struct stage_answer describe(const struct crew *crew, msec now, enum stag
 		.revision = crew->stage->stored.revision,
 		.run = producer->run,
 		.first_run = producer->past->run[0].number,
-		.run_start = producer->past->run[producer->past->runs - 1].first,
 		.offset = position_of(crew),
 		.attempts = record != NULL ? record->attempts : 0,
 		.wait = account_next_due(crew->account, &due) != NULL ? msec_max(due - now, 0) : 0,
@@ -431,6 +474,7 @@ bool leader_report_stage(struct producer *producer, msec now, uint64_t request, 
 			.first_run = producer->past->run[0].number,
 			.first = producer_first(producer),
 			.next = producer->next};
+		refusal->offset = verdict == STAGE_SHARED ? shared_end(producer, report) : 0;
 		refusal->target = crew != NULL ? crew_stage_stored(crew).target : bytes_of(NULL, 0);
 		return false;
 	}
@@ -438,7 +482,7 @@ bool leader_report_stage(struct producer *producer, msec now, uint64_t request, 
 	struct stage_call call = {.request = request, .answer = describe(crew, now, judge(crew, now, report))};
 
 	if (call.answer.verdict == STAGE_FORKED)
-		call.answer.offset = fork_offset(crew, report->mark);
+		call.answer.offset = fork_offset(crew, report);
 	call.ticket = crew->commit.edits; /* G5 */
 	*(struct stage_call *)queue_put(&crew->stage->calls, sizeof call) = call;
 	crew_memory_settle(crew);

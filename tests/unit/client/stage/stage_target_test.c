@@ -57,6 +57,10 @@ static void answer_without_mark(struct rig *rig)
 {
 	struct buffer marks = {};
 
+	rig->ticket--; /* the query for the target's runs precedes that for its marks */
+	stream_info_encode(&(struct stream_info){.retention = STREAM_KEEP_ALL}, &marks);
+	answer(rig, OK, &marks);
+	rig->ticket++;
 	stream_marks_encode((struct stream_marks){}, &marks);
 	answer(rig, OK, &marks);
 }

@@ -78,8 +78,8 @@ static void report_unclear_mark(const struct into_program *program, const struct
 	snprintf(other, sizeof other, "%.*s", (int)notice->mark.size, (const char *)notice->mark.data);
 	report("rolled-back", nullptr,
 		"stream '%s' was restored or recovered, and '%s' has no mark '%s', but the mark '%s' at offset %" PRIu64
-		". If that was this stage's, run %s with that offset, or with the one at which the restore ended if it is lower. "
-		"Otherwise start that mark's stage first, or delete an unused mark with %s",
+		". If that was this stage's, run %s with that offset, or with the one at which the restore ended if it is "
+		"lower. Otherwise start that mark's stage first, or delete an unused mark with %s",
 		source, target, program->mark_name, other, notice->offset,
 		ADVICE("mosaik stream reset-mark %s %s OFFSET", target, program->mark_name),
 		ADVICE("mosaik stream reset-mark %s %s 0", target, other));
@@ -111,8 +111,8 @@ static void report_shared(const struct into_program *program, const struct stage
 
 	snprintf(end, sizeof end, "%" PRIu64, answer->offset);
 	report("rolled-back", nullptr,
-		"stream '%s' and the target '%s' share the records before offset %s, because of a restore; to copy only the later "
-		"ones, run %s in the target's network. To append them again, add --from %" PRIu64,
+		"stream '%s' and the target '%s' share the records before offset %s, because of a restore; to copy only the "
+		"later ones, run %s in the target's network. To append them again, add --from %" PRIu64,
 		program->stream[STAGE_SOURCE], target, end,
 		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, end), answer->first);
 }
@@ -135,7 +135,8 @@ static void report_refusal(const struct into_program *program, const struct stag
 		report_other_group(program, answer);
 	else if (answer->verdict == STAGE_OTHER_NETWORK)
 		report("usage", nullptr,
-			"stage '%s' of stream '%s' is running, and writes into another network; give a second stage another --as",
+			"stage '%s' of stream '%s' is running, and writes into another network; "
+			"give a second stage another --as",
 			group, source);
 	else if (answer->verdict == STAGE_SHARED)
 		report_shared(program, answer);

@@ -84,8 +84,8 @@ enum stream_command_kind {
 	 */
 	STREAM_PATCH_GROUP,
 	/*
-	 * expected, expected_history: as in APPEND_STAGED. Sets `mark`, which needs a run, if a stored mark has its value, or if
-	 * the expected one has its number and no run. Needs SKILL_V0_9.
+	 * expected, expected_history: as in APPEND_STAGED. Sets `mark`, which needs a run, if a stored mark has its value,
+	 * or if the expected one has its number and no run. Needs SKILL_V0_9.
 	 */
 	STREAM_COPY_MARK
 };

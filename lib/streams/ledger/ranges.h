@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define STREAM_NUMBER_MAX ((uint64_t)1 << 60) /* for offsets, record numbers, sizes and times */
+
 /* The offsets from `first` up to, but not including, `end`. It is empty if end <= first. */
 struct range {
 	uint64_t first;

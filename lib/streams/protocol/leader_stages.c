@@ -29,7 +29,6 @@
 #include "core/base/minmax.h"
 #include "core/wire/cbor.h"
 #include "streams/protocol/streams_internal.h"
-#include "streams/replica/stream_query.h"
 
 #define CALLS_MAX 256 /* of one group, that wait for a commit */
 #define RUN_ROLLED_BACK UINT64_MAX /* in the confirmed mark, for G7; no replicated stream has this run */

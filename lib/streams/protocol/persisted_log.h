@@ -30,6 +30,12 @@ struct stream_run {
 	uint64_t first;    /* its first offset */
 };
 
+struct cbor;
+
+/* A list of runs as one CBOR item. stream_runs_get returns their number. */
+void stream_runs_put(struct buffer *out, const struct stream_run *run, size_t count);
+size_t stream_runs_get(struct cbor *in, struct stream_run out[STREAM_RUNS_MAX]);
+
 /* The persisted log at startup, for producer_new. Everything is copied. */
 struct past {
 	uint64_t first, next;   /* the stored offsets: first <= n < next */

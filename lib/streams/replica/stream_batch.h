@@ -19,7 +19,6 @@
 
 #define STREAM_RECORD_MAX (1023u * KIB) /* bytes */
 #define STREAM_BATCH_MAX (STREAM_RECORD_MAX + 5) /* bytes of encoded records; with these, a batch fits in any command */
-#define STREAM_NUMBER_MAX ((uint64_t)1 << 60) /* for offsets, record numbers, sizes and times */
 #define STREAM_BATCH_HEAD 34 /* bytes before the origin */
 #define STREAM_RESTORE_MAX (STREAM_BATCH_HEAD + STAMP_ORIGIN_MAX + STREAM_BATCH_MAX) /* plain bytes in a command of a restore */
 

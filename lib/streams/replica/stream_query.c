@@ -127,27 +127,3 @@ enum error stream_checkpoint_decode(struct bytes encoded, struct stream_checkpoi
 	*out = read;
 	return OK;
 }
-
-void stream_runs_put(struct buffer *out, const struct stream_run *run, size_t count)
-{
-	cbor_put_array(out, count);
-	for (size_t i = 0; i < count; i++) {
-		cbor_put_array(out, 2);
-		cbor_put_uint(out, run[i].number);
-		cbor_put_uint(out, run[i].first);
-	}
-}
-
-size_t stream_runs_get(struct cbor *in, struct stream_run out[STREAM_RUNS_MAX])
-{
-	size_t count = cbor_array(in, STREAM_RUNS_MAX);
-
-	for (size_t i = 0; i < count; i++) {
-		cbor_array_of(in, 2);
-		out[i].number = cbor_uint(in);
-		out[i].first = cbor_uint_up_to(in, STREAM_NUMBER_MAX);
-		if (!stream_run_is_persistent(out[i].number) || (i > 0 && out[i].first < out[i - 1].first))
-			cbor_fail(in);
-	}
-	return count;
-}

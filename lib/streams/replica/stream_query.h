@@ -86,8 +86,4 @@ MUST_CHECK enum error stream_info_decode(struct bytes encoded, struct stream_inf
 void stream_checkpoint_encode(const struct stream_checkpoint *checkpoint, struct buffer *out);
 MUST_CHECK enum error stream_checkpoint_decode(struct bytes encoded, struct stream_checkpoint *out);
 
-/* A list of runs as one CBOR item. stream_runs_get returns their number. */
-void stream_runs_put(struct buffer *out, const struct stream_run *run, size_t count);
-size_t stream_runs_get(struct cbor *in, struct stream_run out[STREAM_RUNS_MAX]);
-
 #endif

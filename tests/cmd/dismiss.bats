@@ -196,9 +196,14 @@ leave_failure() {
 }
 
 @test "status waits for the election after the leader of the lock group has stopped" {
+	# A reluctant server may lead briefly, and would leave a healthy group of one voter when it stops.
+	find_permanent_leader() {
+		mosaik-status -j | jq -e 'any(.stores[]; .up == 3 and .health == "good")' &&
+			mosaik-group members --locks -j | jq -ser '.[] | select(.role == "leader" and .preference == "normal").host' >leader
+	}
 	daemon a
 	for name in b c; do daemon $name -p "$at_a"; done
-	eventually eval 'mosaik-status -j | jq -er ".stores[] | select(.up == 3 and .health == \"good\").leader" >leader'
+	eventually find_permanent_leader
 	leader=pid_$(<leader)
 	stop "${!leader}"
 	run -1 mosaik-status

@@ -107,14 +107,16 @@ static void report_fork(const struct into_program *program, uint64_t offset)
 static void report_shared(const struct into_program *program, const struct stage_answer *answer)
 {
 	const char *target = program->stream[STAGE_TARGET];
-	char end[24];
+	char end[24], rest[TEXT_SIZE] = "";
 
 	snprintf(end, sizeof end, "%" PRIu64, answer->offset);
+	if (program->stage.mark.offset == 0) /* a mark overrides --from */
+		snprintf(rest, sizeof rest, ". To append them again, add --from %" PRIu64, answer->first);
 	report("rolled-back", nullptr,
 		"stream '%s' and the target '%s' share the records before offset %s, because of a restore; to copy only the "
-		"later ones, run %s in the target's network. To append them again, add --from %" PRIu64,
+		"later ones, run %s in the target's network%s",
 		program->stream[STAGE_SOURCE], target, end,
-		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, end), answer->first);
+		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, end), rest);
 }
 
 static void report_refusal(const struct into_program *program, const struct stage_answer *answer)

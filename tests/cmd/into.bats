@@ -232,6 +232,31 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	[ "$(mosaik consume --to end in | xargs)" = '1 2 3 4 5 1 2 3' ]
 }
 
+@test "a copy into a seeded target names the end of that target's backup, once its source is restored from it" {
+	streams
+	for copied in 0 3; do
+		mosaik stream create "a$copied" -q
+		seq 3 | mosaik produce --replicated "a$copied"
+		mosaik backup save seed.mosaik "a$copied"
+		mosaik backup restore seed.mosaik "a$copied" --into "b$copied" --create -q
+		mosaik stream reset-mark "b$copied" "s@a$copied" 3
+		seq 4 $((3 + copied)) | mosaik produce --replicated "a$copied"
+		copy=(mosaik consume --as s --into "b$copied" --idle 100ms "a$copied")
+		run -$((copied == 0)) "${copy[@]}"
+		seq $((4 + copied)) $((5 + copied)) | mosaik produce --replicated "b$copied"
+		mosaik backup save back.mosaik "b$copied"
+		mosaik stream destroy "a$copied" --force
+		mosaik backup restore back.mosaik "b$copied" --into "a$copied" --create -q
+		mosaik produce --replicated "a$copied" -m $((6 + copied))
+		run -65 --separate-stderr "${copy[@]}"
+		[[ $stderr == *"'mosaik stream reset-mark b$copied s@a$copied $((5 + copied))'"* && $stderr != *--from* ]]
+		mosaik stream reset-mark "b$copied" "s@a$copied" $((5 + copied))
+		"${copy[@]}"
+		[ "$(mosaik consume --to end "b$copied")" = "$(seq $((6 + copied)))" ]
+		rm seed.mosaik back.mosaik
+	done
+}
+
 @test "a stage that moves to an older copy of its target keeps its filter and the backlog of a work queue" {
 	streams
 	mosaik stream create work --keep unfinished -q

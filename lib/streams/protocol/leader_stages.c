@@ -21,7 +21,8 @@
  *      G10 A start at or beyond the target's mark is void, because that output is an earlier group's. It must not apply when
  *          an operator resets the mark to 0, which deletes it.
  *      G11 If one stream was restored from the other's backup, a copy must not repeat the records that they share. It stops,
- *          unless it names its start, because the target may have deleted them. Their end also replaces the offset of G9.
+ *          because the target may have deleted them. An operator decides, by naming a start or by setting the mark. That does
+ *          not cover a shared run that came after the mark's. The offset of G9 is at least the end of the shared records.
  */
 #include "streams/protocol/leader.h"
 
@@ -150,8 +151,13 @@ static bool has_history_of(const struct producer *producer, struct stage_mark ma
 	return successor != NULL && mark.offset <= successor->first;
 }
 
-/* G11: the offset before which the source and the target have the same records; 0: they have no common run. */
-static uint64_t shared_end(const struct producer *producer, const struct stage_report *report)
+/* G11: what the source and the target have in common. */
+struct shared_history {
+	size_t runs; /* the first ones of both */
+	uint64_t end; /* they have the same records before this offset */
+};
+
+static struct shared_history shared_with_target(const struct producer *producer, const struct stage_report *report)
 {
 	const struct known_past *past = producer->past;
 	struct stream_run run[STREAM_RUNS_MAX];
@@ -162,26 +168,31 @@ static uint64_t shared_end(const struct producer *producer, const struct stage_r
 	size_t runs = stream_runs_get(&in, run);
 
 	if (cbor_end(&in) != OK)
-		return 0;
+		return (struct shared_history){};
 	while (common < runs && common < past->runs && run[common].number == past->run[common].number)
 		common++;
 	if (common == 0)
-		return 0;
-	return u64_min(common < past->runs ? past->run[common].first : producer->next,
-		common < runs ? run[common].first : UINT64_MAX);
+		return (struct shared_history){};
+	uint64_t source_end = common < past->runs ? past->run[common].first : producer->next;
+
+	return (struct shared_history){common, u64_min(source_end, common < runs ? run[common].first : UINT64_MAX)};
 }
 
 /* G11. The group may not exist yet. */
 static bool would_repeat_shared(const struct producer *producer, const struct crew *crew, const struct stage_report *report)
 {
+	const struct stream_run *successor = run_after(producer, report->mark.run);
+	struct shared_history shared = shared_with_target(producer, report);
 	enum claim_start start = report->claim.start;
 	uint64_t offset = 0;
 
-	if (report->mark.offset > 0 || start == CLAIM_FROM_OFFSET || (crew == NULL && start != CLAIM_FROM_OLDEST))
+	if (report->mark.offset > 0)
+		return successor != NULL && successor < producer->past->run + shared.runs && report->mark.offset < shared.end;
+	if (start == CLAIM_FROM_OFFSET || (crew == NULL && start != CLAIM_FROM_OLDEST))
 		return false;
 	if (crew != NULL)
 		offset = crew->stage->stored.confirmed.offset > 0 ? crew->stage->stored.origin : position_of(crew);
-	return u64_max(offset, producer_first(producer)) < shared_end(producer, report);
+	return u64_max(offset, producer_first(producer)) < shared.end;
 }
 
 /* G9 */
@@ -189,10 +200,9 @@ static uint64_t fork_offset(const struct crew *crew, const struct stage_report *
 {
 	struct stage_mark mark = report->mark;
 	const struct stream_run *successor = run_after(crew->producer, mark.run);
+	uint64_t fork = successor != NULL && successor->first < mark.offset ? successor->first : position_of(crew);
 
-	if (successor != NULL && successor->first < mark.offset)
-		return successor->first;
-	return u64_max(u64_min(position_of(crew), mark.offset), shared_end(crew->producer, report));
+	return u64_max(u64_min(fork, mark.offset), shared_with_target(crew->producer, report).end);
 }
 
 /* A target that has a mark was filled by an earlier group of this name, which the start options were meant for. */
@@ -473,7 +483,7 @@ bool leader_report_stage(struct producer *producer, msec now, uint64_t request, 
 			.first_run = producer->past->run[0].number,
 			.first = producer_first(producer),
 			.next = producer->next};
-		refusal->offset = verdict == STAGE_SHARED ? shared_end(producer, report) : 0;
+		refusal->offset = verdict == STAGE_SHARED ? shared_with_target(producer, report).end : 0;
 		refusal->target = crew != NULL ? crew_stage_stored(crew).target : bytes_of(NULL, 0);
 		return false;
 	}

@@ -4,6 +4,9 @@
 #include "streams/protocol/leader.h"
 
 static constexpr uint64_t RUN = (uint64_t)1 << 32 | 1;
+static constexpr uint64_t SECOND_RUN = (uint64_t)2 << 32 | 2;
+static constexpr uint64_t THIRD_RUN = (uint64_t)3 << 32 | 3;
+static constexpr uint64_t OTHER_RUN = (uint64_t)3 << 32 | 4;
 static constexpr uint64_t RECORDS = 10;
 static constexpr msec BACKOFF = 100;
 static const struct id group = {{1}};
@@ -12,6 +15,7 @@ struct bench {
 	struct streams *streams;
 	struct outbox out;
 	struct producer *leader;
+	struct past past;
 	msec now;
 	struct buffer checkpoint;
 	uint64_t version;
@@ -70,7 +74,7 @@ static void elect(struct bench *bench)
 		&(struct producer_options){.stream = {{2}},
 			.is_leader = true,
 			.keep = MIB,
-			.past = &(struct past){.next = RECORDS, .run = &(struct stream_run){RUN, 0}, .runs = 1},
+			.past = &bench->past,
 			.tries_max = GROUP_DELAY_ATTEMPTS + 1,
 			.backoff = {BACKOFF, BACKOFF},
 			.max_stall = MSEC_NEVER,
@@ -118,12 +122,22 @@ static struct group_backlog backlog_of(const struct bench *bench)
 	return backlog;
 }
 
-static int set_up(void **state)
+/* The source has the first `runs` of these, and no group. */
+static struct bench *bench_new(size_t runs)
 {
-	struct bench *bench = *state = memory_new(sizeof *bench);
+	static const struct stream_run run[] = {{RUN, 0}, {SECOND_RUN, 3}, {THIRD_RUN, 8}};
+	struct bench *bench = memory_new(sizeof *bench);
 
+	bench->past = (struct past){.next = RECORDS, .run = run, .runs = runs};
 	bench->streams = streams_new(&(struct streams_options){.seed = 1}, 0);
 	elect(bench);
+	return bench;
+}
+
+static int set_up(void **state)
+{
+	struct bench *bench = *state = bench_new(1);
+
 	assert_int_equal(send_report(bench, report_of(bench, 1, STAGE_IS_IDLE)), STAGE_PROCEED);
 	return 0;
 }
@@ -281,6 +295,52 @@ static void a_copy_for_another_network_is_no_standby(void **state)
 	assert_int_equal(send_report(bench, report), STAGE_PROCEED);
 }
 
+static void a_copy_repeats_shared_records_only_if_an_operator_has_decided_that(void **)
+{
+	static const struct stream_run seeded[] = {{RUN, 0}, {OTHER_RUN, 3}}; /* from the source's backup */
+	static const struct stream_run saved[] = {{RUN, 0}, {SECOND_RUN, 3}}; /* the source is from its backup */
+	static const struct {
+		const struct stream_run *target;
+		struct stage_mark mark;
+		enum claim_start start;
+		enum stage_verdict verdict;
+		uint64_t offset;
+	} cases[] = {
+		{seeded, {}, CLAIM_FROM_OLDEST, STAGE_SHARED, 3},
+		{seeded, {}, CLAIM_FROM_OFFSET, STAGE_PROCEED, 0},
+		{seeded, {RUN, 2}, CLAIM_FROM_OLDEST, STAGE_PROCEED,
+			0}, /* it was repeating them when the source was recovered */
+		{saved, {}, CLAIM_FROM_OLDEST, STAGE_SHARED, 8},
+		{saved, {RUN, 3}, CLAIM_FROM_OLDEST, STAGE_SHARED, 8},
+		{saved, {RUN, 3}, CLAIM_FROM_OFFSET, STAGE_SHARED, 8},
+		{saved, {RUN, 6}, CLAIM_FROM_OLDEST, STAGE_SHARED, 8},
+		{saved, {RUN, 9}, CLAIM_FROM_OLDEST, STAGE_FORKED, 8},
+		{saved, {OTHER_RUN, 5}, CLAIM_FROM_OLDEST, STAGE_FORKED, 8},
+		{saved, {0, 2}, CLAIM_FROM_OLDEST, STAGE_PROCEED, 2},
+		{saved, {THIRD_RUN, 2}, CLAIM_FROM_OLDEST, STAGE_PROCEED, 0},
+	};
+
+	for (size_t n = 0; n < sizeof cases / sizeof cases[0]; n++) {
+		struct bench *bench = bench_new(3);
+		struct stage_report report = report_of(bench, 1, STAGE_IS_IDLE);
+		struct buffer runs = {};
+
+		stream_runs_put(&runs, cases[n].target, 2);
+		report.target_runs = buffer_bytes(&runs);
+		report.run = THIRD_RUN;
+		report.mark = cases[n].mark;
+		report.claim.start = cases[n].start;
+		if (send_report(bench, report) == STAGE_READ_MARK) {
+			report.revision = bench->answer.revision;
+			(void)send_report(bench, report);
+		}
+		assert_int_equal(bench->answer.verdict, cases[n].verdict);
+		assert_int_equal(bench->answer.offset, cases[n].offset);
+		buffer_fini(&runs);
+		(void)tear_down(&(void *){bench});
+	}
+}
+
 static void a_report_needs_the_present_run(void **state)
 {
 	struct bench *bench = *state;
@@ -338,6 +398,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_running_stage_detects_a_rollback_that_new_records_hide, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_mark_that_was_checked_under_another_leader_moves_nothing, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_copy_for_another_network_is_no_standby, set_up, tear_down),
+		cmocka_unit_test(a_copy_repeats_shared_records_only_if_an_operator_has_decided_that),
 		cmocka_unit_test_setup_teardown(a_report_needs_the_present_run, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(setting_the_same_target_keeps_a_rewind_and_no_target_hides_a_rollback, set_up,
 			tear_down),

@@ -119,6 +119,15 @@ static void report_shared(const struct into_program *program, const struct stage
 		ADVICE("mosaik stream reset-mark %s %s %s", target, program->mark_name, end), rest);
 }
 
+static void report_gap(const struct into_program *program, const struct stage_answer *answer)
+{
+	report("missed", nullptr,
+		"the target '%s' has the records of stream '%s' before offset %" PRIu64
+		" from a backup, but the source has deleted those from there to %" PRIu64
+		"; restore a newer backup into the target, or add --from %" PRIu64 " to continue without them",
+		program->stream[STAGE_TARGET], program->stream[STAGE_SOURCE], answer->offset, answer->first, answer->first);
+}
+
 static void report_refusal(const struct into_program *program, const struct stage_answer *answer)
 {
 	const char *source = program->stream[STAGE_SOURCE], *target = program->stream[STAGE_TARGET];
@@ -140,6 +149,8 @@ static void report_refusal(const struct into_program *program, const struct stag
 			"stage '%s' of stream '%s' is running, and writes into another network; "
 			"give a second stage another --as",
 			group, source);
+	else if (answer->verdict == STAGE_SHARED && program->stage.mark.offset == 0 && answer->first > answer->offset)
+		report_gap(program, answer);
 	else if (answer->verdict == STAGE_SHARED)
 		report_shared(program, answer);
 	else if (answer->verdict == STAGE_NO_GROUP)

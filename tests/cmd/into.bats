@@ -257,6 +257,41 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	done
 }
 
+@test "the advice for an outdated mark skips nothing that the stage has copied since" {
+	streams
+	seq 3 | publish
+	stage --idle 100ms
+	mosaik backup save old.mosaik out
+	seq 4 6 | publish
+	stage --idle 100ms
+	mosaik backup save new.mosaik out
+	mosaik stream destroy in --force
+	mosaik backup restore old.mosaik out --into in --create -q
+	seq 7 12 | publish
+	mosaik stream reset-mark out s@in 3
+	stage --idle 100ms
+	mosaik stream destroy out --force
+	mosaik backup restore new.mosaik out --create -q
+	run -65 --separate-stderr stage --idle 100ms
+	[[ $stderr == *"'mosaik stream reset-mark out s@in 3'"* ]]
+	mosaik stream reset-mark out s@in 3
+	stage --idle 100ms
+	[ "$(records)" = "$(seq 12)" ]
+}
+
+@test "a copy into a seeded target stops if the source has deleted the records after the backup" {
+	streams
+	seq 3 | publish
+	mosaik backup save in.mosaik in
+	mosaik backup restore in.mosaik in --into seeded --create -q
+	seq 4 7 | publish
+	mosaik stream trim in 5
+	run -65 --separate-stderr mosaik consume --as s --into seeded --idle 100ms in
+	[[ $stderr == *'error[missed]'*'add --from 5 '* ]]
+	mosaik consume --as s --into seeded --from 5 --idle 100ms in
+	[ "$(mosaik consume --to end seeded | xargs)" = '1 2 3 6 7' ]
+}
+
 @test "a stage that moves to an older copy of its target keeps its filter and the backlog of a work queue" {
 	streams
 	mosaik stream create work --keep unfinished -q

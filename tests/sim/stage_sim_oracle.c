@@ -144,6 +144,9 @@ void stage_sim_check_stop(const struct stage_copy *copy, const struct stage_answ
 			"a stage stops although its source has lost no record that it needs");
 	else
 		stage_sim_expect(world, false, "a stage is refused");
+	if (answer->verdict == STAGE_FORKED && is_final && !stage->source->had_disk_rollback && mark.run != 0)
+		stage_sim_expect(world, answer->offset <= stage->source->view.run->base,
+			"a stage names an offset that skips records of the present run");
 	world->count[answer->verdict == STAGE_FORKED ? STAGE_SEEN_FORKS : STAGE_SEEN_MISSES]++;
 	stage->has_stopped |= is_final;
 }

@@ -146,6 +146,7 @@ struct stage {
 
 	struct stage_mark mark; /* the target's, as far as the stage knows */
 	uint64_t mark_checksum; /* of the source's record before it; 0: unknown */
+	uint64_t mark_first_run; /* as in struct stream_mark */
 	bool is_mark_unchecked; /* no subscription has compared that record, or a later one, in reporter.tenure */
 	uint64_t position; /* the offset of the first batch; at least that of the mark */
 	uint64_t run, first_run; /* of the source from which the input is read */

@@ -58,6 +58,7 @@ void stage_source_turn(struct stage *stage)
 		.revision = reporter->revision,
 		.run = reporter->run,
 		.mark = stage->mark,
+		.mark_first_run = stage->mark_first_run,
 		.checked_in = stage->is_mark_unchecked ? 0 : reporter->tenure,
 		.activity = activity_of(stage),
 		.failure = WORK_FAILURE(-1)};

@@ -154,6 +154,7 @@ static void confirm(struct stage *stage, struct stage_mark mark)
 		stage_batches_free(stage, batch);
 	}
 	stage->mark = mark;
+	stage->mark_first_run = stage->first_run;
 	stage->position = mark.offset;
 	stage->appender.is_refused = false;
 	stage_link_note_progress(stage, STAGE_TARGET);
@@ -255,6 +256,7 @@ static bool on_marks(struct stage *stage, const struct client_fact *fact)
 	else if (!stage_mark_equal(mark, stage->mark) || stored.checksum != stage->mark_checksum)
 		adopt_mark(stage, mark);
 	stage->mark_checksum = stored.checksum;
+	stage->mark_first_run = stored.first_run;
 	stage->appender.needs_mark = false;
 	stage->appender.read_after = stage->appender.asked_after;
 	const struct stage_batch *first = stage_batch_at(stage, stage->batches.next);

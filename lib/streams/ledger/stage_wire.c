@@ -6,7 +6,7 @@
 #include "streams/ledger/checkpoint.h"
 
 #define REPORT_KIND 48 /* it differs from the kinds of group_operation.h and stream_lease.h */
-#define REPORT_FIELDS 23
+#define REPORT_FIELDS 24
 #define ANSWER_FIELDS 12
 #define START_MAX (UINT64_C(1) << 60) /* an offset, or msec */
 
@@ -47,6 +47,7 @@ void stage_report_encode(const struct stage_report *report, struct buffer *out)
 	cbor_put_uint(out, report->run);
 	cbor_put_uint(out, report->network);
 	cbor_put_bytes(out, report->target_runs);
+	cbor_put_uint(out, report->mark_first_run);
 }
 
 enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
@@ -77,6 +78,7 @@ enum error stage_report_decode(struct bytes encoded, struct stage_report *out)
 	read.run = cbor_uint(&in);
 	read.network = cbor_uint(&in);
 	read.target_runs = cbor_bytes(&in);
+	read.mark_first_run = cbor_uint(&in);
 	if (cbor_end(&in) != OK || kind != REPORT_KIND || claim->holder == 0 || !card_is_name(claim->label) ||
 		!checkpoint_is_filter(claim->criteria) || !stage_target_is_valid(read.target))
 		return ERROR_MALFORMED;

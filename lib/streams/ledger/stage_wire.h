@@ -5,7 +5,7 @@
  *
  *      report   [48, group, holder, label, start, start value, criteria, mode, backoff, target, revision, run, offset,
  *                activity, failed offset, status + 1, is_rejected, delay or null, error, checked in, source run, network,
- *                target's runs]
+ *                target's runs, mark's first run]
  *      answer   [verdict, revision, run, offset, attempts, wait, first, next, tenure, first run, criteria, target]
  *
  * Only the mark in the target (STREAM_APPEND_STAGED) prevents duplicates. The lease merely saves the work of a second copy.
@@ -48,6 +48,7 @@ struct stage_report { /* its bytes are borrowed */
 	uint64_t run; /* of the last answer. The stage needs it to choose its mark, so another run gets STAGE_REPEAT */
 	/* Read from the target after that answer. If that answer accepted a mark, also that mark or a later own append. */
 	struct stage_mark mark;
+	uint64_t mark_first_run; /* as in struct stream_mark */
 	uint64_t checked_in; /* the tenure in which a subscription has shown that the source has the mark's records; 0: none */
 	enum stage_activity activity;
 	/* STAGE_HAS_FAILED. It counts only at the group's offset, so first move the mark over the records before it. */
@@ -68,7 +69,7 @@ enum stage_verdict {
 	/* The rest has only `run`, `first_run`, `first`, `next`, `target` if there is one, and what its comment names. */
 	STAGE_OTHER_GROUP, /* the group is no stage's, or has another target or filter */
 	STAGE_OTHER_NETWORK, /* the copy that has the lease writes into another one */
-	STAGE_SHARED, /* through a backup, the target has the source's records before `offset`, and its mark is lower */
+	STAGE_SHARED, /* through a backup, the target has the source's records before `offset`; the copy would start elsewhere */
 	STAGE_NO_GROUP, /* the stream lets no consumer create one */
 	STAGE_NO_ROOM, /* for another group */
 	STAGE_BAD_START, /* a new group would start at a deleted record, or after the end */

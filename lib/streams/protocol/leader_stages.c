@@ -17,12 +17,14 @@
  *      G8  A mark that was not checked in this leader's tenure does not advance the position while the record before it is
  *          retained. A work queue would delete the records that show a rollback.
  *      G9  The refusal of a mark names an offset that skips no record which the source has stored since the fork: the end of
- *          the mark's run, or else the position, which was restored or rolled back with the records.
+ *          the mark's run, or else the position, which was restored or rolled back with the records. The position counts only
+ *          in runs that the mark's can descend from, because the target may have lost what the stage has read in others.
  *      G10 A start at or beyond the target's mark is void, because that output is an earlier group's. It must not apply when
  *          an operator resets the mark to 0, which deletes it.
  *      G11 If one stream was restored from the other's backup, a copy must not repeat the records that they share. It stops,
  *          because the target may have deleted them. An operator decides, by naming a start or by setting the mark. That does
  *          not cover a shared run that came after the mark's. The offset of G9 is at least the end of the shared records.
+ *          The copy also stops if the source has deleted the records that follow them.
  */
 #include "streams/protocol/leader.h"
 
@@ -179,12 +181,12 @@ static struct shared_history shared_with_target(const struct producer *producer,
 }
 
 /* G11. The group may not exist yet. */
-static bool would_repeat_shared(const struct producer *producer, const struct crew *crew, const struct stage_report *report)
+static bool misses_shared_end(const struct producer *producer, const struct crew *crew, const struct stage_report *report)
 {
 	const struct stream_run *successor = run_after(producer, report->mark.run);
 	struct shared_history shared = shared_with_target(producer, report);
 	enum claim_start start = report->claim.start;
-	uint64_t offset = 0;
+	uint64_t first = producer_first(producer), offset = 0;
 
 	if (report->mark.offset > 0)
 		return successor != NULL && successor < producer->past->run + shared.runs && report->mark.offset < shared.end;
@@ -192,7 +194,20 @@ static bool would_repeat_shared(const struct producer *producer, const struct cr
 		return false;
 	if (crew != NULL)
 		offset = crew->stage->stored.confirmed.offset > 0 ? crew->stage->stored.origin : position_of(crew);
-	return u64_max(offset, producer_first(producer)) < shared.end;
+	if (start == CLAIM_FROM_OLDEST && offset <= first)
+		return shared.end > 0 && shared.end != first;
+	return u64_max(offset, first) < shared.end;
+}
+
+/* G9, for a mark whose run the source lacks. That run's ancestors have the same first run, and lower counts. */
+static uint64_t ancestors_end(const struct producer *producer, const struct stage_report *report)
+{
+	const struct stream_run *run = producer->past->run, *present = run + producer->past->runs - 1;
+
+	if (report->mark_first_run == run->number)
+		while (run < present && stream_run_count(run->number) < stream_run_count(report->mark.run))
+			run++;
+	return u64_min(u64_max(run->first, producer_first(producer)), present->first);
 }
 
 /* G9 */
@@ -200,8 +215,12 @@ static uint64_t fork_offset(const struct crew *crew, const struct stage_report *
 {
 	struct stage_mark mark = report->mark;
 	const struct stream_run *successor = run_after(crew->producer, mark.run);
-	uint64_t fork = successor != NULL && successor->first < mark.offset ? successor->first : position_of(crew);
+	uint64_t fork = position_of(crew);
 
+	if (successor != NULL && successor->first < mark.offset)
+		fork = successor->first;
+	else if (successor == NULL && mark.run != 0 && mark.run != crew->producer->run)
+		fork = u64_min(fork, ancestors_end(crew->producer, report));
 	return u64_max(u64_min(fork, mark.offset), shared_with_target(crew->producer, report).end);
 }
 
@@ -269,14 +288,14 @@ static enum stage_verdict admit(struct producer *producer, msec now, const struc
 	bool may_omit_filter = criteria == NULL && producer->options.requires_groups;
 
 	if (crew == NULL)
-		verdict = would_repeat_shared(producer, NULL, report) ? STAGE_SHARED
-								      : create_group(producer, now, report, criteria);
+		verdict = misses_shared_end(producer, NULL, report) ? STAGE_SHARED
+								    : create_group(producer, now, report, criteria);
 	else if (crew->stage == NULL || !bytes_equal(crew->stage->stored.target, report->target) ||
 		!(may_omit_filter || criteria_equal(criteria, crew->account->criteria)))
 		verdict = STAGE_OTHER_GROUP;
 	else if (is_of_other_network(crew->stage, report))
 		verdict = STAGE_OTHER_NETWORK;
-	else if (would_repeat_shared(producer, crew, report))
+	else if (misses_shared_end(producer, crew, report))
 		verdict = STAGE_SHARED;
 	criteria_free(criteria);
 	return verdict;

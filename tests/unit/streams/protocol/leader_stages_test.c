@@ -341,6 +341,28 @@ static void a_copy_repeats_shared_records_only_if_an_operator_has_decided_that(v
 	}
 }
 
+static void the_position_counts_only_in_runs_that_a_lost_one_can_descend_from(void **)
+{
+	static const struct {
+		uint64_t count, first_run, offset;
+	} cases[] = {{2, RUN, 3}, {3, RUN, 8}, {9, RUN, 8}, {9, OTHER_RUN, 0}};
+
+	for (size_t n = 0; n < sizeof cases / sizeof cases[0]; n++) {
+		struct bench *bench = bench_new(3);
+		struct stage_report report = report_of(bench, 1, STAGE_IS_IDLE);
+
+		report.run = THIRD_RUN;
+		report.mark.offset = RECORDS;
+		assert_int_equal(send_report(bench, report), STAGE_PROCEED);
+		report.revision = bench->answer.revision;
+		report.mark.run = cases[n].count << 32 | 99;
+		report.mark_first_run = cases[n].first_run;
+		assert_int_equal(send_report(bench, report), STAGE_FORKED);
+		assert_int_equal(bench->answer.offset, cases[n].offset);
+		(void)tear_down(&(void *){bench});
+	}
+}
+
 static void a_report_needs_the_present_run(void **state)
 {
 	struct bench *bench = *state;
@@ -399,6 +421,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_mark_that_was_checked_under_another_leader_moves_nothing, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_copy_for_another_network_is_no_standby, set_up, tear_down),
 		cmocka_unit_test(a_copy_repeats_shared_records_only_if_an_operator_has_decided_that),
+		cmocka_unit_test(the_position_counts_only_in_runs_that_a_lost_one_can_descend_from),
 		cmocka_unit_test_setup_teardown(a_report_needs_the_present_run, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(setting_the_same_target_keeps_a_rewind_and_no_target_hides_a_rollback, set_up,
 			tear_down),

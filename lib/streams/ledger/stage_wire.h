@@ -69,7 +69,7 @@ enum stage_verdict {
 	/* The rest has only `run`, `first_run`, `first`, `next`, `target` if there is one, and what its comment names. */
 	STAGE_OTHER_GROUP, /* the group is no stage's, or has another target or filter */
 	STAGE_OTHER_NETWORK, /* the copy that has the lease writes into another one */
-	STAGE_SHARED, /* through a backup, the target has the source's records before `offset`; the copy would start elsewhere */
+	STAGE_SHARED, /* a backup gave both streams the records before `offset`, but the copy would start elsewhere */
 	STAGE_NO_GROUP, /* the stream lets no consumer create one */
 	STAGE_NO_ROOM, /* for another group */
 	STAGE_BAD_START, /* a new group would start at a deleted record, or after the end */

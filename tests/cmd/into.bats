@@ -220,6 +220,7 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	seq 4 5 | publish
 	run -65 --separate-stderr mosaik consume --as s --into seeded --idle 100ms in
 	[[ $stderr == *"'mosaik stream reset-mark seeded s@in 3'"*"--from 0"* ]]
+	run -65 mosaik consume --as s --into seeded --idle 100ms in -- cat
 	mosaik stream reset-mark seeded s@in 3
 	mosaik consume --as s --into seeded --idle 100ms in
 	[ "$(mosaik consume --to end seeded | xargs)" = '1 2 3 4 5' ]
@@ -290,6 +291,15 @@ has_group() { [ "$(mosaik stream groups in s -o "$1" | xargs)" = "$2" ]; }
 	[[ $stderr == *'error[missed]'*'add --from 5 '* ]]
 	mosaik consume --as s --into seeded --from 5 --idle 100ms in
 	[ "$(mosaik consume --to end seeded | xargs)" = '1 2 3 6 7' ]
+
+	mosaik stream destroy seeded --force
+	mosaik backup restore in.mosaik in --into seeded --create -q
+	mosaik stream trim in 6
+	run -65 --separate-stderr mosaik consume --as s --into seeded --idle 100ms in
+	[[ $stderr == *"'mosaik stream rewind in s 6'"* ]]
+	mosaik stream rewind in s 6
+	mosaik consume --as s --into seeded --idle 100ms in
+	[ "$(mosaik consume --to end seeded | xargs)" = '1 2 3 7' ]
 }
 
 @test "a stage that moves to an older copy of its target keeps its filter and the backlog of a work queue" {

@@ -80,7 +80,7 @@ static void ask_for_marks(struct stage *stage)
 	struct stage_appender *appender = &stage->appender;
 	struct stream_query query = {.kind = STREAM_QUERY_MARKS};
 
-	if (appender->needs_runs && stage->options.parallel == 0) {
+	if (appender->needs_runs) {
 		appender->runs_ticket = ask(stage, (struct stream_query){.kind = STREAM_QUERY_INFO});
 		if (appender->runs_ticket == 0)
 			return;

@@ -43,7 +43,7 @@ struct stage_report { /* its bytes are borrowed */
 	struct stream_claim claim;
 	struct bytes target; /* printable; it must equal the group's */
 	uint64_t network; /* of the target: a part of its public id */
-	struct bytes target_runs; /* from stream_runs_put; empty: the stage has a command */
+	struct bytes target_runs; /* from stream_runs_put */
 	uint64_t revision; /* of the last answer; 0: none */
 	uint64_t run; /* of the last answer. The stage needs it to choose its mark, so another run gets STAGE_REPEAT */
 	/* Read from the target after that answer. If that answer accepted a mark, also that mark or a later own append. */
@@ -69,7 +69,7 @@ enum stage_verdict {
 	/* The rest has only `run`, `first_run`, `first`, `next`, `target` if there is one, and what its comment names. */
 	STAGE_OTHER_GROUP, /* the group is no stage's, or has another target or filter */
 	STAGE_OTHER_NETWORK, /* the copy that has the lease writes into another one */
-	STAGE_SHARED, /* a backup gave both streams the records before `offset`, but the copy would start elsewhere */
+	STAGE_SHARED, /* a backup gave both streams the records before `offset`, but the stage would start elsewhere */
 	STAGE_NO_GROUP, /* the stream lets no consumer create one */
 	STAGE_NO_ROOM, /* for another group */
 	STAGE_BAD_START, /* a new group would start at a deleted record, or after the end */

@@ -21,10 +21,10 @@
  *          in runs that the mark's can descend from, because the target may have lost what the stage has read in others.
  *      G10 A start at or beyond the target's mark is void, because that output is an earlier group's. It must not apply when
  *          an operator resets the mark to 0, which deletes it.
- *      G11 If one stream was restored from the other's backup, a copy must not repeat the records that they share. It stops,
+ *      G11 If one stream was restored from the other's backup, a stage must not repeat the records that they share. It stops,
  *          because the target may have deleted them. An operator decides, by naming a start or by setting the mark. That does
  *          not cover a shared run that came after the mark's. The offset of G9 is at least the end of the shared records.
- *          The copy also stops if the source has deleted the records that follow them.
+ *          A new group also stops if the source has deleted the records that follow them.
  */
 #include "streams/protocol/leader.h"
 
@@ -186,15 +186,17 @@ static bool misses_shared_end(const struct producer *producer, const struct crew
 	const struct stream_run *successor = run_after(producer, report->mark.run);
 	struct shared_history shared = shared_with_target(producer, report);
 	enum claim_start start = report->claim.start;
-	uint64_t first = producer_first(producer), offset = 0;
+	uint64_t first = producer_first(producer), origin = first, offset = first;
 
 	if (report->mark.offset > 0)
 		return successor != NULL && successor < producer->past->run + shared.runs && report->mark.offset < shared.end;
 	if (start == CLAIM_FROM_OFFSET || (crew == NULL && start != CLAIM_FROM_OLDEST))
 		return false;
-	if (crew != NULL)
-		offset = crew->stage->stored.confirmed.offset > 0 ? crew->stage->stored.origin : position_of(crew);
-	if (start == CLAIM_FROM_OLDEST && offset <= first)
+	if (crew != NULL) {
+		origin = crew->stage->stored.origin;
+		offset = crew->stage->stored.confirmed.offset > 0 ? origin : position_of(crew);
+	}
+	if (start == CLAIM_FROM_OLDEST && origin == first && offset == first) /* an older group has counted its losses */
 		return shared.end > 0 && shared.end != first;
 	return u64_max(offset, first) < shared.end;
 }

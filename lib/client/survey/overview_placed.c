@@ -61,12 +61,21 @@ static bool is_being_created(const struct overview *overview, const struct pool_
 	return record->changed_at > overview->began_at - limit && record->changed_at < overview->began_at + FOUNDING_WITHIN;
 }
 
+/* The replicas report at different moments, so one may know nothing of an election that another has seen. */
+static bool is_settled(const struct overview_store *store)
+{
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
+		if (replica->has_report && !replica->report.status.online)
+			return false;
+	return store->source && store->status.health.level == HEALTH_GOOD;
+}
+
 bool overview_is_in_transition(const struct overview *overview, const struct overview_store *store)
 {
 	if (store->is_buried || (store->record && store->record->phase == POOL_DESTROYING))
 		return true;
-	return store->record && !store->record->is_adopted && !store->is_split &&
-		(!store->source || store->status.health.level != HEALTH_GOOD) && is_being_created(overview, store->record);
+	return store->record && !store->record->is_adopted && !store->is_split && !is_settled(store) &&
+		is_being_created(overview, store->record);
 }
 
 static void note_transitions(struct overview *overview)

@@ -70,6 +70,40 @@ static void creation_and_destruction_are_no_outage(void **state)
 		assert_int_equal(judge(i % 2, &records[i / 2], ""), OVERVIEW_HEALTHY);
 }
 
+static void a_founder_may_report_before_the_first_election_and_another_after_it(void **state)
+{
+	const struct id group = fake_id(CONF);
+	const struct group_status status[] = {{.online = true,
+						      .role = RAFT_IS_LEADER,
+						      .leader = host(),
+						      .voters = 1,
+						      .voters_up = 1,
+						      .health.level = HEALTH_GOOD},
+		{.health.level = HEALTH_DOWN}};
+
+	(void)state;
+	for (msec age = 1000; age <= 6000; age += 5000) {
+		struct overview overview = {.began_at = WALL};
+		struct pool_record record = record_of(POOL_LIVE, age);
+
+		for (uint8_t n = 0; n < 2; n++) {
+			struct card card = {.peer = fake_pair(1 + n).public_key, .skills = SKILL_RELAYING};
+
+			id_set_add(&card.groups, &group);
+			card_set_name(&card, &group, CONF);
+			overview_add_node(&overview, &card);
+			overview_add_item(&overview, &card.peer,
+				&(struct report_item){.kind = REPORT_GROUP, .group = {.id = group, .status = status[n]}});
+			overview_end_report(&overview, &card.peer, true);
+			card_fini(&card);
+		}
+		overview_add_record(&overview, &group, &record);
+		overview_judge(&overview, NULL, 0);
+		assert_int_equal(overview.verdict, age == 1000 ? OVERVIEW_HEALTHY : OVERVIEW_DEGRADED);
+		overview_fini(&overview);
+	}
+}
+
 static void an_older_store_without_data_is_unavailable(void **state)
 {
 	const struct pool_record records[] = {record_of(POOL_FOUNDING, 40000), record_of(POOL_LIVE, 6000),
@@ -158,6 +192,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(creation_and_destruction_are_no_outage),
+		cmocka_unit_test(a_founder_may_report_before_the_first_election_and_another_after_it),
 		cmocka_unit_test(an_older_store_without_data_is_unavailable),
 		cmocka_unit_test(a_new_store_with_a_dead_host_is_unavailable),
 		cmocka_unit_test(a_buried_store_is_a_problem_only_if_it_is_required),

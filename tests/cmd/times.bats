@@ -15,6 +15,7 @@ setup() {
 stop() { kill "$1" && status_of "$1"; }
 after() { date -d "@$((today + $1 * 86400 + 43200))" "${2:-+@%s}"; } # DAY [FORMAT]: half a day after its record
 reads() { "${shifted[@]}" mosaik-consume "${@:2}" s >out 2>err && [ "$(xargs <out)" = "$1" ]; }
+has_offsets() { [ "$(mosaik-stream groups s -o offset | xargs)" = "$1" ]; }
 
 replica() { ready "${shifted[@]}" mosaik-stream serve s --keep all --expect 1 --lan --data d 2>>log; }
 
@@ -103,7 +104,7 @@ reads_with_gap() {
 		run -65 "${shifted[@]}" mosaik-stream create-group s new --from "$where"
 		"${shifted[@]}" mosaik-stream create-group s g --from "$where"
 	done
-	[ "$(mosaik-stream groups s -o offset | xargs)" = '3 3' ]
+	eventually has_offsets '3 3' # the leader commits a group after its member has left
 	for where in "$(after 1)" begin end-9; do "${shifted[@]}" mosaik-stream rewind s g "$where"; done
 }
 
